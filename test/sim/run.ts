@@ -98,6 +98,7 @@ if (values.like !== undefined && like === undefined) {
 const startedMs = performance.now()
 let failures = 0
 let events = 0
+let copiesAgain = 0
 let virtualMs = 0
 const reached = { crashes: 0, powerCuts: 0, replay: 0, afterTruncation: 0, bucket: 0, like: 0 }
 
@@ -112,6 +113,7 @@ for (let seed = first; seed < first + count; seed++) {
       ? await simulateCluster({ upkeep, crashes, damage, blackouts, ...options })
       : await (values.restores ? simulateRestores : simulate)(options)
   events += result.events
+  copiesAgain += result.copiesAgain ?? 0
   virtualMs += result.virtualMs
   for (const machine of result.replays) {
     reached.crashes += machine.crashes
@@ -134,7 +136,8 @@ console.log(
     `${Math.round(virtualMs / 1000)} virtual s in ${seconds.toFixed(1)} s; ` +
     `${reached.crashes} crashes, ${reached.powerCuts} of them power cuts; replay restored records ` +
     `in ${reached.replay} seeds, after a truncation in ${reached.afterTruncation}; ` +
-    `records were read from the bucket in ${reached.bucket}; ottla.like was set in ${reached.like}`,
+    `records were read from the bucket in ${reached.bucket}; ottla.like was set in ${reached.like}; ` +
+    `${copiesAgain} compacted logs were copied again`,
 )
 process.exit(failures === 0 ? 0 : 1)
 

@@ -16,6 +16,7 @@ import { likeOfSeed, likeSettings } from './like.ts'
 import { SimInternet } from './network.ts'
 import { type DiskPace, NORMAL_PACE } from './paced-disk.ts'
 import { Recorder } from './recorder.ts'
+import { copiesAgainOn, requireSameState } from './replica-state.ts'
 import type { SimulationResult } from './simulate.ts'
 import { isTieredSeed, Tiering } from './tiering.ts'
 import type { Cast } from './workload/cast.ts'
@@ -250,6 +251,7 @@ class ClusterSimulation {
       faults: [...this.#faults, ...(this.#tiering?.faults ?? [])],
       tiering: this.#tiering?.figures,
       replays: this.#cluster.brokers.map(({ replays }) => replays),
+      copiesAgain: copiesAgainOn(this.#cluster.brokers).length,
       broken,
       history: this.#history,
       log: this.#cluster.brokers.flatMap(({ logger }, id) =>
@@ -288,6 +290,9 @@ class ClusterSimulation {
     await this.#whole('the end')
     const { partitions, unclean = [] } = this.#cast
     for (const partition of [...partitions, ...unclean]) this.#requireEqualReplicas(partition)
+    for (const partition of this.#cast.coordinators) requireSameState(brokers, partition)
+    const [copy] = this.#hasDamaged ? [] : copiesAgainOn(brokers)
+    if (copy !== undefined) throw new Error(`no-needless-copy: ${copy}`)
     const lines = this.#hasDamaged ? [] : brokers.flatMap(({ logger }) => logger.lines)
     const alarm = lines.find((line) => line.includes('stored batches are damaged'))
     if (alarm !== undefined) throw new Error(`no-false-damage: ${alarm}`)

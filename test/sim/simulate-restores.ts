@@ -28,7 +28,7 @@ const COMPACTION: Settings = {
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
   'transactional.id.expiration.ms': '4000',
   'transaction.remove.expired.transaction.cleanup.interval.ms': '1000',
-  'log.cleaner.backoff.ms': '300',
+  'log.cleaner.backoff.ms': '500',
   'log.cleaner.min.cleanable.ratio': '0',
   'log.cleaner.delete.retention.ms': '200',
 }
@@ -105,6 +105,8 @@ class RestoreSimulation {
       'min.insync.replicas': random.pick(['1', '2']),
       'replica.high.watermark.checkpoint.interval.ms': '5000',
       ...COMPACTION,
+      // With small fetches, faults meet followers that have copied a part of a compacted log.
+      'replica.fetch.max.bytes': random.pick(['200', '1048576']),
       // This applies to the internal topics. The others have values of their own.
       'unclean.leader.election.enable': String(!this.#isSound && random.oneIn(3)),
       'metadata.log.max.record.bytes.between.snapshots': random.oneIn(4) ? '3000' : '20000000',
@@ -133,6 +135,7 @@ class RestoreSimulation {
       operations: this.#acknowledged.size,
       settings: this.#settings,
       faults: this.#faults,
+      copiesAgain: copiesAgainOn(nodes).length,
       tiering: this.#tiering?.figures,
       replays: nodes.map(({ replays }) => replays),
       history: new History(),

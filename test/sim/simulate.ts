@@ -55,6 +55,8 @@ export interface SimulationResult {
   /** Undefined without tiered storage. */
   readonly tiering: TieringFigures | undefined
   /** Violated promises; empty if the run succeeded. */
+  /** How often a follower has given up a compacted log, and copied it again. */
+  readonly copiesAgain?: number
   readonly broken: readonly string[]
   readonly history: History
   readonly log: readonly string[]

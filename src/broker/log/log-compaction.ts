@@ -1,4 +1,5 @@
 import { DiskError } from '../../env/env.ts'
+import type { StoredBounds } from './checkpoints/stored-bounds.ts'
 import { isRetriable } from './disk-errors.ts'
 import type { LogParts } from './log-parts.ts'
 import type { LogState } from './log-state.ts'
@@ -39,6 +40,24 @@ export class LogCompaction {
    */
   get cleanedOffset(): number {
     return this.#cleanedCutCount === this.#parts.changes.cutCount ? this.#cleanedOffset : -1
+  }
+
+  get bounds(): StoredBounds {
+    return this.#parts.bounds
+  }
+
+  /**
+   * Notes that a compaction up to `endOffset` relies on the records below it, and on the markers of
+   * their transactions. Resolves once no crash can take those away, or forget that they are needed.
+   */
+  async prepare(endOffset: number): Promise<void> {
+    const { files, bounds } = this.#parts
+    const producers = files.snapshots.read(endOffset)?.producers
+    const hasAllMarkers = producers && producers.firstOpenTransactionOffset === undefined
+    const offset = hasAllMarkers ? endOffset : Math.max(endOffset, this.#log.highWatermark)
+    bounds.require(offset)
+    // Recovery also takes gaps above the recovery point for damage.
+    await this.#log.checkpoints.makeRecoveryPointDurable(offset)
   }
 
   noteCleaned(offset: number): void {

@@ -1,4 +1,5 @@
 import type { LeaderEpochs } from './checkpoints/leader-epochs.ts'
+import type { StoredBounds } from './checkpoints/stored-bounds.ts'
 import type { LogHome } from './directories/log-home.ts'
 import type { LogContext } from './log-context.ts'
 import type { ProducerState } from './producers/producer-state.ts'
@@ -15,6 +16,7 @@ export interface LogParts {
   readonly home: LogHome
   readonly segments: SegmentList
   readonly epochs: LeaderEpochs
+  readonly bounds: StoredBounds
   readonly damaged: DamagedOffsets
   readonly producers: ProducerState
   readonly files: LogFiles

@@ -1,5 +1,6 @@
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { DiskError } from '../../env/env.ts'
+import type { EpochIds } from './checkpoints/epoch-ids.ts'
 import type { CheckpointedLog } from './directories/log-home.ts'
 import type { KeyIndex } from './keys/key-index.ts'
 import type { OwnerOf } from './log-owner.ts'
@@ -15,6 +16,7 @@ export interface LogState extends CheckpointedLog {
   readonly logEndOffset: number
   readonly highWatermark: number
   readonly latestEpoch: number
+  readonly epochIds: EpochIds
   readonly cutCount: number
   readonly damage: readonly OffsetRange[]
   readonly failed: DiskError | undefined

@@ -5,6 +5,7 @@ import type { DiskError } from '../../env/env.ts'
 import { EpochIds } from './checkpoints/epoch-ids.ts'
 import type { EpochEnd, EpochStart } from './checkpoints/leader-epochs.ts'
 import { LogCheckpoints } from './checkpoints/log-checkpoints.ts'
+import { StoredBounds } from './checkpoints/stored-bounds.ts'
 import { LogTrimmer } from './deletion/log-trimmer.ts'
 import { LogTruncator } from './deletion/log-truncator.ts'
 import { IndexLifecycle } from './keys/index-lifecycle.ts'
@@ -125,7 +126,7 @@ export class Log {
       failed: (error) => this.#deviceFailed(error),
     })
     const changes = new SegmentChanges(context, this)
-    const state = { segments, epochs, damaged, producers }
+    const state = { segments, epochs, damaged, producers, bounds: new StoredBounds(this, home) }
     const parts = { context, home, files, writer, reader, changes, ...state }
     this.#trimmer = new LogTrimmer(this, found, parts)
     this.#truncator = new LogTruncator(this, this.#trimmer, parts)
@@ -448,22 +449,21 @@ export class Log {
   }
 
   /**
-   * Takes over from `source`, of whose batches this log is a complete copy, the state that cannot
-   * be rebuilt from batches: epochs without records, and producers whose batches have been deleted.
-   * `source` must not accept appends any more.
+   * Takes over the state that batches do not show from `source`, of which this log is a complete
+   * copy. `source` must not accept appends any more.
    */
   takeOver(source: Log): void {
     assert(source.logEndOffset === this.logEndOffset, 'the copy is complete')
     this.#parts.epochs.takeOver(source.#parts.epochs)
     this.#producers.takeOver(source.#producers)
+    this.#parts.bounds.current = source.#parts.bounds.current
+    this.epochIds.deleted = source.epochIds.deleted
     this.#parts.files.areOutdated = true
   }
 
   // Removing records.
 
-  /**
-   * Deletes all records below `offset`. Once this resolves, they stay deleted even after a crash.
-   */
+  /** Deletes all records below `offset`. Once this resolves, no crash brings them back. */
   advanceLogStart(offset: number): Promise<void> {
     return this.#trimmer.advanceStart(offset)
   }

@@ -191,7 +191,7 @@ export class Partition {
 
   /** Called when the ISR, or the set of replicas that the high watermark waits for, changes. */
   inSyncChanged(): void {
-    if (this.isLeader && !this.isComparing) this.truncation.owedCopy = undefined
+    if (this.isLeader && !this.isComparing) this.truncation.serves()
     this.leaderState.inSyncChanged()
     this.#progressed()
   }
@@ -203,7 +203,7 @@ export class Partition {
   follow({ leaderId, leaderEpoch, inSyncReplicas, elr, uncomparedReplicas }: PartitionImage): void {
     const { brokerId } = this.#replication
     this.isElectable = inSyncReplicas.includes(brokerId) || elr.includes(brokerId)
-    if (inSyncReplicas.includes(brokerId)) this.truncation.owedCopy = undefined
+    if (inSyncReplicas.includes(brokerId)) this.truncation.isInSync()
     this.isUncompared = uncomparedReplicas.includes(brokerId)
     if (this.leaderId === leaderId && this.leaderEpoch === leaderEpoch) return
     this.resign(leaderEpoch)
@@ -234,6 +234,7 @@ export class Partition {
     this.isLeader = false
     this.leaderId = -1
     this.leaderState.end()
+    this.truncation.end()
     this.closed = true
     this.#giveUp(errorCode)
   }

@@ -30,8 +30,11 @@ export class KeyedWriter extends TransactionClient {
       const work = random.oneIn(6)
         ? this.#transact(world, random, partitions)
         : this.#write(random, partitions)
-      await work.catch(() => undefined)
-      await world.sleep(random.between(1, 150))
+      const isAnswered = await work.then(
+        () => true,
+        () => false,
+      )
+      await world.sleep(random.between(1, isAnswered ? 300 : 1_500))
     }
   }
 

@@ -11,7 +11,12 @@ export interface EpochId {
 
 export type IdentifiedEpoch = EpochStart & EpochId
 
+export type EndedEpoch = EpochId & { readonly endOffset: number }
+
 const ID_BYTES = 6
+/** Limits on the epochs that a log remembers after their records are deleted. */
+const MAX_DELETED_EPOCHS = 8
+const MAX_DELETED_EPOCHS_OUT_OF_SYNC = 100
 
 export function newEpochId(random: Random): number {
   return random.bytes(ID_BYTES).readUIntBE(0, ID_BYTES) || 1
@@ -34,8 +39,32 @@ export function epochBefore(
   return epochs.findLast(({ startOffset }) => startOffset < offset)
 }
 
+/**
+ * Returns the offset up to which another log has this one's history, or -1 if that is unknown.
+ * `theirs` are its last epochs, and `own` are consecutive.
+ */
+export function sharedEndOf(
+  own: readonly EndedEpoch[],
+  theirs: readonly IdentifiedEpoch[],
+  theirEndOffset: number,
+): number {
+  let endOffset = theirEndOffset
+  for (const epoch of theirs.toReversed()) {
+    const same = own.find((each) => isSameEpoch(each, epoch))
+    if (same !== undefined) return Math.min(endOffset, same.endOffset)
+    if (epoch.epoch < (own[0]?.epoch ?? Number.POSITIVE_INFINITY)) return -1
+    endOffset = epoch.startOffset
+  }
+  return 0
+}
+
 /** The ids of one partition's leader epochs. A log without a `file` keeps none. */
 export class EpochIds {
+  /**
+   * The last epochs whose records are deleted, oldest first. They show whether a replica that ends
+   * below the log start has the same history.
+   */
+  deleted: readonly EndedEpoch[] = []
   readonly #epochs: LeaderEpochs
   readonly #file: EpochIdFile | undefined
   #key = ''
@@ -74,6 +103,25 @@ export class EpochIds {
     const ids = new Map<number, number>()
     for (const { epoch, id } of [...given, ...own]) if (id) ids.set(epoch, id)
     this.#file?.set(this.#key, ids)
+  }
+
+  /** Returns all epochs that are remembered, with their ends. */
+  ended(logEndOffset: number): EndedEpoch[] {
+    const epochs = this.from(0)
+    const ended = epochs.map(({ epoch, id }, at) => {
+      return { epoch, id, endOffset: epochs[at + 1]?.startOffset ?? logEndOffset }
+    })
+    const first = epochs[0]?.epoch ?? Number.POSITIVE_INFINITY
+    return [...this.deleted.filter(({ epoch }) => epoch < first), ...ended]
+  }
+
+  /** Must be called before the log start moves to `offset`. */
+  noteDeletion(offset: number, areAllInSync: boolean): void {
+    // A broker that is alone has no ids, and no other replica.
+    if (!this.#file?.get(this.#key)?.size) return
+    const count = areAllInSync ? MAX_DELETED_EPOCHS : MAX_DELETED_EPOCHS_OUT_OF_SYNC
+    const all = this.ended(Number.POSITIVE_INFINITY)
+    this.deleted = all.filter(({ endOffset }) => endOffset <= offset).slice(-count)
   }
 
   /** Makes the ids durable. Returns undefined if they are. Rejects with `DiskError`. */

@@ -37,6 +37,21 @@ export class LeaderEpochs {
     this.changed = true
   }
 
+  /**
+   * Takes a leader's epochs for the offsets from `fromOffset` to the batch that was just appended.
+   * Compaction has left none of their records, so the batches do not show where they begin.
+   */
+  fillGap(leader: readonly EpochStart[], fromOffset: number, toOffset: number): void {
+    const later = this.#entries.filter(({ startOffset }) => startOffset >= toOffset)
+    const epoch = this.epochAt(toOffset)
+    this.truncateFromEnd(toOffset)
+    for (const each of leader) {
+      const isInside = each.startOffset >= 0 && each.startOffset < toOffset && each.epoch <= epoch
+      if (isInside) this.assign(each.epoch, Math.max(each.startOffset, fromOffset))
+    }
+    for (const each of later) this.assign(each.epoch, each.startOffset)
+  }
+
   /** Returns the epoch of the record at `offset`, or -1 if it is before the first known epoch. */
   epochAt(offset: number): number {
     const entries = this.#entries

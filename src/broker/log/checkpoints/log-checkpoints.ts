@@ -1,4 +1,5 @@
 import { KafkaError } from '#protocol'
+import { NOT_COMPACTED } from '../compaction-bounds.ts'
 import type { LogTruncator } from '../deletion/log-truncator.ts'
 import { storageError } from '../disk-errors.ts'
 import type { LogParts } from '../log-parts.ts'
@@ -29,7 +30,9 @@ export class LogCheckpoints {
    */
   async settleRecovered(found: RecoveredLog, hints: LogHints): Promise<void> {
     const { files, segments, context, writer, home } = this.#parts
-    const { topicId } = this.#log
+    const { topicId, epochIds } = this.#log
+    this.#parts.bounds.open(hints)
+    if (hints.summary?.topicId === topicId) epochIds.deleted = hints.summary?.deletedEpochs ?? []
     if (topicId !== undefined && hints.isIdLogged) await files.folder.assignLoggedId(topicId)
     else if (topicId !== undefined) await files.folder.assignId(topicId, segments.count > 0)
     // After a failed sync, the entry with the topic id may never reach the disk.
@@ -88,6 +91,8 @@ export class LogCheckpoints {
     }
     const damagedEnd = this.#parts.damaged.ranges.reduce((end, { to }) => Math.max(end, to), 0)
     const knownEnd = Math.min(damagedEnd, this.#truncator.cutOffset)
+    const compaction = this.#parts.bounds.current
+    const { deleted } = this.#log.epochIds
     return {
       topicId: this.#log.topicId,
       segments: this.#parts.damaged.isEmpty ? segmentsChecksum(segments, bounds) : undefined,
@@ -97,6 +102,8 @@ export class LogCheckpoints {
       isBeingCut: this.#truncator.cutOffset < Number.POSITIVE_INFINITY || undefined,
       stop: this.deferred.stop,
       knownEnd: knownEnd > bounds.recoveryPoint ? knownEnd : undefined,
+      compaction: compaction === NOT_COMPACTED ? undefined : compaction,
+      deletedEpochs: deleted.length === 0 ? undefined : deleted,
     }
   }
 

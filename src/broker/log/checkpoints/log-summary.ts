@@ -1,6 +1,8 @@
+import type { CompactionBounds } from '../compaction-bounds.ts'
 import type { OffsetRange } from '../scrub/damaged-offsets.ts'
 import type { Segment } from '../segments/segment.ts'
 import { checksumOf } from './checkpoint-files.ts'
+import type { EndedEpoch } from './epoch-ids.ts'
 import type { EpochStart } from './leader-epochs.ts'
 
 /** The offsets of a log that its directory has checkpointed. */
@@ -32,6 +34,9 @@ export interface LogSummary {
   readonly stop?: UnsyncedStop | undefined
   /** An offset that the log has reached. Set while lost offsets lie above the recovery point. */
   readonly knownEnd?: number | undefined
+  readonly compaction?: CompactionBounds | undefined
+  /** See `EpochIds.deleted`. */
+  readonly deletedEpochs?: readonly EndedEpoch[] | undefined
 }
 
 /** What a clean stop records of a log that it leaves to the write-ahead log. */

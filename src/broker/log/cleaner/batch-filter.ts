@@ -51,10 +51,12 @@ export interface FilterRules extends Expiry {
  * - A tombstone expires `delete.retention.ms` after the first compaction that finds it as the last
  *   record of its key, once all replicas have compacted that far. That compaction writes the delete
  *   horizon into the batch (KIP-534). Slower consumers miss the deletion. Markers expire in the
- *   same way once no record of their transaction is left. Neither expires while a replica is not in
- *   sync.
+ *   same way once no replica has a record of their transaction. Neither expires while a replica is
+ *   not in sync.
  * - With `dropsCommits`, a commit marker is removed as soon as no replica has a record of its
- *   transaction. Kafka Streams writes ten a second, and each load would read those of a day.
+ *   transaction. Kafka Streams writes ten a second, and each load would read those of a day. A
+ *   marker whose header must stay expires as usual: kafka-python and aiokafka fail at a control
+ *   batch without a record, which Kafka leaves only after `delete.retention.ms`.
  * - A horizon that came with a copied batch is dropped. Another replica or cluster wrote it when it
  *   removed its own values, which says nothing of the values here.
  * - The last record of the log is kept, as in Kafka, where the active segment has it. Without it,
@@ -66,6 +68,8 @@ export interface FilterRules extends Expiry {
  * - A batch that cannot be read is kept as it is.
  */
 export class BatchFilter {
+  /** True once a tombstone or a marker has been removed that no later record replaces. */
+  hasDropped = false
   readonly #rules: FilterRules
   readonly #kept = new KeptRecords()
   #keepsTombstone = false
@@ -94,20 +98,22 @@ export class BatchFilter {
     if (!control && transactions.isAborted(bytes, at)) return this.#without(bytes, at, keepsHeader)
     const isSpent =
       control && transactions.isSpent(bytes, at) && lastOffsetOf(bytes, at) < lastStableOffset - 1
-    if (isSpent && this.#hasExpired(bytes, at)) return this.#without(bytes, at, keepsHeader)
-    if (control && dropsCommits && readMarker(bytes, at)?.committed) {
-      return this.#keepsCommit(bytes, at, isSpent) ? 'all' : this.#without(bytes, at, keepsHeader)
-    }
     if (recordCountOf(bytes, at) === 0) return keepsHeader ? 'all' : undefined
+    const goesEarly = control && dropsCommits && !keepsHeader && readMarker(bytes, at)?.committed
+    if (goesEarly || (isSpent && this.#hasExpired(bytes, at))) {
+      if (this.#keepsMarker(bytes, at, isSpent)) return 'all'
+      this.hasDropped = true
+      return this.#without(bytes, at, keepsHeader)
+    }
     if (control ? !isSpent : baseOffsetOf(bytes, at) > map.latestOffset) return 'all'
     return this.#filterRecords(bytes, at, keepsHeader, isSpent)
   }
 
   /**
-   * Reports whether a commit marker stays for now. Its records are gone everywhere once the others
+   * Reports whether a marker stays for now. Its records are gone everywhere once the others
    * have compacted as far as this replica had. The clean segments are then compacted again.
    */
-  #keepsCommit(bytes: Buffer, at: number, isSpent: boolean): boolean {
+  #keepsMarker(bytes: Buffer, at: number, isSpent: boolean): boolean {
     const { firstDirtyOffset, cleanedByAll, map, tombstones } = this.#rules
     const waits = lastOffsetOf(bytes, at) >= firstDirtyOffset || cleanedByAll < firstDirtyOffset
     if (waits) tombstones.lastWaitingOffset = map.latestOffset
@@ -184,6 +190,7 @@ export class BatchFilter {
         if (cursor.keyStart < 0) continue
         if (map.isReplaced(cursor.bytes, cursor.keyStart, cursor.keyEnd, offset)) continue
         if (cursor.valueStart < 0) {
+          this.hasDropped ||= !tombstonesStay
           if (!tombstonesStay) continue
           this.#keepsTombstone = true
         }

@@ -65,6 +65,8 @@ export interface SourceFile {
 export interface CleanedFile extends SourceFile {
   /** The base offsets of the segments that this file replaces. */
   readonly madeFrom: readonly number[]
+  /** True if the file lacks a tombstone or marker that was not replaced. */
+  readonly hasDropped: boolean
   readonly abortsChecksum: number
   readonly maxTimestampMs: number
   readonly maxTimestampOffset: number
@@ -213,7 +215,8 @@ export class JobRun {
     // Once the swap has started, the files must stay, even if it fails.
     let isTaken = false
     try {
-      const isSame = await this.#writeGroup(group, cleaned, transactions)
+      const filter = this.#filterOf(transactions)
+      const isSame = await this.#writeGroup(group, cleaned, filter)
       const segment = await cleaned.finish()
       // The new segment would be identical to the old one.
       if (isSame && group.length === 1) return
@@ -223,7 +226,8 @@ export class JobRun {
       const { maxTimestampMs, maxTimestampOffset, firstTimestampMs } = segment
       const times = { createdMs, maxTimestampMs, maxTimestampOffset, firstTimestampMs }
       const madeFrom = group.map((source) => source.baseOffset)
-      const file = { baseOffset, sizeBytes, abortsChecksum, madeFrom, ...times }
+      const { hasDropped } = filter
+      const file = { baseOffset, sizeBytes, abortsChecksum, madeFrom, hasDropped, ...times }
       isTaken = await this.#host.putInPlace(file)
       if (!isTaken) throw new CleaningEnded()
     } finally {
@@ -231,20 +235,23 @@ export class JobRun {
     }
   }
 
-  /** Writes what remains of the segments to `cleaned`. Returns true if no batch has changed. */
-  async #writeGroup(
-    group: readonly Segment[],
-    cleaned: CleanedSegment,
-    transactions: TransactionTraces,
-  ): Promise<boolean> {
-    const windows = this.#windows
-    const filter = new BatchFilter({
+  #filterOf(transactions: TransactionTraces): BatchFilter {
+    return new BatchFilter({
       ...this.#job,
       map: this.#map,
       unreadable: this.#unreadable,
       tombstones: this.#tombstones,
       transactions,
     })
+  }
+
+  /** Writes what remains of the segments to `cleaned`. Returns true if no batch has changed. */
+  async #writeGroup(
+    group: readonly Segment[],
+    cleaned: CleanedSegment,
+    filter: BatchFilter,
+  ): Promise<boolean> {
+    const windows = this.#windows
     const last = group.findLast(({ sizeBytes }) => sizeBytes > 0)
     const markers = new Set<number>()
     let isSame = true

@@ -5,6 +5,7 @@ import type { Cleanable } from './cleanable.ts'
 import {
   type Cleaned,
   type CleanedFile,
+  CleaningEnded,
   type CleaningJob,
   type CleaningResources,
   segmentOf,
@@ -34,9 +35,9 @@ export class Cleaning {
   }
 
   async run(): Promise<Cleaned> {
-    const { log, cleanable, runJob } = this.#options
-    // The recovery point must pass these segments: recovery takes gaps above it for damage.
-    await log.checkpoints.makeRecoveryPointDurable(cleanable.endOffset)
+    const { log, cleanable, cutCount, runJob } = this.#options
+    if (cutCount !== log.cutCount) throw new CleaningEnded()
+    await log.compaction.prepare(cleanable.endOffset)
     const job = this.#jobOf(await this.#findAborted())
     return runJob(job, (file) => this.#putInPlace(file))
   }
@@ -77,7 +78,11 @@ export class Cleaning {
   }
 
   async #putInPlace(file: CleanedFile): Promise<boolean> {
-    const { log, cleanable, cutCount, isStopping } = this.#options
+    const { log, cleanable, cutCount, isStopping, expiry } = this.#options
+    if (file.hasDropped && cutCount === log.cutCount) {
+      log.compaction.bounds.dropped(Math.min(expiry.cleanedByAll, cleanable.firstDirtyOffset))
+      await log.compaction.bounds.store()
+    }
     const bases = new Set(file.madeFrom)
     const old = cleanable.segments.filter(({ baseOffset }) => bases.has(baseOffset))
     const cleaned = segmentOf(file, log.directory)

@@ -127,6 +127,7 @@ export class LogCleaner {
       if (hasMaxLag(log.config)) directory.wal?.wipeWithin(log.config['file.delete.delay.ms'])
       // After a truncation, new records may have taken the place of cleaned ones.
       if (cutCount !== log.cutCount) return false
+      log.compaction.bounds.cleaned(cleaned.endOffset)
       await directory.noteCleaned(log, cleaned.endOffset)
       return true
     } catch (error) {
@@ -178,6 +179,7 @@ export class LogCleaner {
       return undefined
     }
     log.compaction.noteCleaned(directory.cleanedOffset(log) ?? -1)
+    this.#assumeDropped(log)
     if (this.#uncleanable.get(log) === log.cutCount) return undefined
     if (log.keyIndex?.isReady === false) return undefined
     try {
@@ -210,6 +212,13 @@ export class LogCleaner {
       this.#tolerate(log, error)
       return undefined
     }
+  }
+
+  /** If it is unknown what a log has dropped, assumes all that it was allowed to drop. */
+  #assumeDropped({ compaction: { bounds }, owner }: Log): void {
+    if (bounds.current.droppedOffset !== -1) return
+    const cleanedByAll = owner.cleanedByAll?.() ?? Number.POSITIVE_INFINITY
+    bounds.dropped(Math.min(cleanedByAll, bounds.current.cleanedOffset))
   }
 
   #duePartOf(log: Log, input: CleanableInput): Cleanable | undefined {

@@ -158,6 +158,8 @@ export class LogTruncator {
       await this.#insist(() => files.writeSnapshots())
       await this.#insist(() => files.storeRemotePart(history.part))
     }
+    this.#parts.bounds.reset()
+    this.#log.epochIds.deleted = []
     await this.#insist(() => home.persistRestart(this.#log, offset))
     if (isTiered) {
       // The remote part changes only now: earlier, a crash would raise the log start to the local

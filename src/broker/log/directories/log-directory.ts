@@ -204,6 +204,10 @@ export class LogDirectory implements LogHome {
     await this.writer.write()
   }
 
+  persistSummaries(): Promise<void> {
+    return this.writer.write()
+  }
+
   /** Offset up to which the log has been compacted, or undefined. */
   cleanedOffset(log: Log): number | undefined {
     return this.checkpoints.cleaned.get(folderName(log.topic, log.partition))

@@ -32,6 +32,8 @@ export interface LogHome {
   persistRecoveryPoint(log: CheckpointedLog, offset: number): Promise<void>
   /** Resolves once a restart would continue compaction at `offset`. */
   noteCleaned?(log: CheckpointedLog, offset: number): Promise<void>
+  /** Resolves once the summaries of the logs are durable as they are now. */
+  persistSummaries?(): Promise<void>
   /** Called when the recovered content of the log is durable. */
   settled?(): Promise<void>
   /** Resolves once a restart would find the log empty, starting and ending at `offset`. */

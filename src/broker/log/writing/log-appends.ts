@@ -15,6 +15,7 @@ import {
 } from '../../../records/batch.ts'
 import { readMarker } from '../../../records/transaction-marker.ts'
 import { damageOf } from '../../../records/validate.ts'
+import type { EpochStart } from '../checkpoints/leader-epochs.ts'
 import { RETRY_MS } from '../disk-errors.ts'
 import { reusesSequence } from '../keys/client-batches.ts'
 import type { IndexLifecycle } from '../keys/index-lifecycle.ts'
@@ -179,6 +180,11 @@ export class LogAppends {
     if (baseOffsetOf(batch, 0) > writer.endOffset) this.#openGap(baseOffsetOf(batch, 0))
     this.#parts.home.space?.count(batch.length)
     return this.#accept(batch, context.env.clock.now(), -1)
+  }
+
+  /** Must follow `fromLeader` if the batch at `toOffset` has left a gap; see `fillGap`. */
+  fillEpochs(leader: readonly EpochStart[], fromOffset: number, toOffset: number): void {
+    this.#parts.epochs.fillGap(leader, fromOffset, toOffset)
   }
 
   /**

@@ -4,6 +4,11 @@ import { type Clock, DiskError } from '../../../env/env.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { BULK_SHARE } from '../../../env/scheduler.ts'
 import type { EpochId } from '../../log/checkpoints/epoch-ids.ts'
+import {
+  type CompactionBounds,
+  type CopyReason,
+  NOT_COMPACTED,
+} from '../../log/compaction-bounds.ts'
 import { storageError } from '../../log/disk-errors.ts'
 import type { AbortedTransaction, SendableSlice } from '../../log/log.ts'
 import { isRemote } from '../../tiered/reading/whole-log.ts'
@@ -33,6 +38,11 @@ export interface PartitionFetched {
   readonly divergingEpoch: EpochEndOffset | undefined
   /** The ids of the epochs that a follower is about to append, or to truncate. */
   epochIds: readonly EpochId[] | undefined
+  /** What compaction has done to the records that a follower gets. */
+  compaction?: CompactionBounds | undefined
+  readonly copyReason?: CopyReason
+  /** With OFFSET_OUT_OF_RANGE, the offset up to which a follower has this log's history. */
+  readonly sharedEndOffset?: number
   currentLeader: { readonly leaderId: number; readonly leaderEpoch: number } | undefined
   /** Broker nearer to the consumer, from which it should read instead, or `HERE`. */
   readonly preferredReadReplica: number
@@ -232,6 +242,7 @@ export class FetchResponseBuilder {
     const response = this.#partitionResponse(target, partition, undefined)
     response.records = slice.chunks
     response.epochIds = this.#epochIdsFor(target, partition)
+    response.compaction = this.#compactionFor(target, partition)
     this.#fetched.push(response)
     if (!this.options.readCommitted) return undefined
     const aborted =
@@ -304,10 +315,14 @@ export class FetchResponseBuilder {
     return partition?.leaderState.remote?.cleanedOffset ?? -1
   }
 
-  addError(target: PartitionFetch, errorCode: ErrorCode, logStartOffset = -1): void {
+  addError(
+    target: PartitionFetch,
+    errorCode: ErrorCode,
+    details?: Partial<Pick<PartitionFetched, 'logStartOffset' | 'sharedEndOffset' | 'copyReason'>>,
+  ): void {
     this.#urgent = true
     const response = this.#partitionResponse(target, undefined, undefined)
-    this.#fetched.push({ ...response, errorCode, logStartOffset })
+    this.#fetched.push({ ...response, errorCode, ...details })
   }
 
   /**
@@ -344,6 +359,16 @@ export class FetchResponseBuilder {
     if (this.options.follower === undefined) return undefined
     if (lastFetchedEpoch === leaderEpoch && id === log.epochIds.of(leaderEpoch)) return undefined
     return log.epochIds.from(id === 0 ? 0 : lastFetchedEpoch)
+  }
+
+  /** Returns the bounds of the log, unless a follower learns nothing from them. */
+  #compactionFor(target: PartitionFetch, { log }: Partition): CompactionBounds | undefined {
+    if (this.options.follower === undefined) return undefined
+    const { offered } = log.compaction.bounds
+    const { compaction: theirs, fetchOffset } = target
+    if (theirs === undefined) return offered === NOT_COMPACTED ? undefined : offered
+    const isBehind = fetchOffset < Math.max(offered.requiredOffset, theirs.cleanedOffset)
+    return isBehind ? offered : undefined
   }
 
   /** Sends the consumer to a nearer broker. */
@@ -388,6 +413,7 @@ export class FetchResponseBuilder {
       cleanedOffset: this.#cleanedOffsetOf(partition),
       divergingEpoch,
       epochIds: undefined,
+      compaction: undefined,
       currentLeader: undefined,
       preferredReadReplica: HERE,
       abortedTransactions: this.options.readCommitted ? NONE_ABORTED : null,

@@ -1,4 +1,5 @@
 import type { IdentifiedEpoch } from '../../log/checkpoints/epoch-ids.ts'
+import type { CompactionBounds } from '../../log/compaction-bounds.ts'
 import { MAX_RECENT_EPOCHS } from '../leader/log-relation.ts'
 import type { Partition } from '../partition.ts'
 import type { FollowerIdentity } from '../replication.ts'
@@ -26,6 +27,8 @@ export interface FetchPosition {
   readonly cleanedOffset: number
   /** The follower's last epochs; see `FetchedLog`. */
   readonly recentEpochs?: readonly IdentifiedEpoch[]
+  /** What compaction has done to the follower's log. Its required offset is -1 if it sends none. */
+  readonly compaction?: CompactionBounds
   readonly partitionMaxBytes: number
 }
 
@@ -54,6 +57,8 @@ export class PartitionFetch implements WaitingFetch {
   cleanedOffset = -1
   highWatermark = -1
   recentEpochs = NO_EPOCHS
+  /** Undefined for consumers, for followers without batches, and for releases before 0.6.0. */
+  compaction: CompactionBounds | undefined = undefined
 
   /**
    * Values last sent to the client of the session. Incremental responses omit what has not changed
@@ -119,6 +124,8 @@ export class PartitionFetch implements WaitingFetch {
     this.logStartOffset = position.logStartOffset
     this.cleanedOffset = position.cleanedOffset
     this.highWatermark = position.highWatermark > fetchOffset ? 0 : position.highWatermark
+    const { compaction } = position
+    this.compaction = compaction && compaction.requiredOffset >= 0 ? compaction : undefined
     // A session must not keep more than a follower sends.
     const { recentEpochs = NO_EPOCHS } = position
     const isKept = recentEpochs.length > 0 && recentEpochs.length <= MAX_RECENT_EPOCHS

@@ -2,11 +2,11 @@ import { ErrorCode } from '#protocol'
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { pushAll } from '../../../base/push-all.ts'
 import { sizeOf } from '../../../records/batch.ts'
-import { idsDiffer } from '../../log/checkpoints/epoch-ids.ts'
 import type { LogSlice } from '../../log/log.ts'
 import { isRemote } from '../../tiered/reading/whole-log.ts'
 import type { FollowerState } from '../leader/follower-state.ts'
 import type { Partition } from '../partition.ts'
+import { answersOtherLog, reportOutOfRange } from './compare-logs.ts'
 import { readMessages } from './down-conversion.ts'
 import type { FetchOptions } from './fetch-options.ts'
 import {
@@ -55,7 +55,7 @@ export function readPartition(
     fetch.addError(target, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     return undefined
   }
-  if (diverges(fetch, target, partition)) return undefined
+  if (answersOtherLog(fetch, target, partition)) return undefined
   const { log } = partition
   // The fetch is recorded before the range check, since an in-sync replica that asks for too low an
   // offset has lost records, and must leave the ISR.
@@ -70,7 +70,8 @@ export function readPartition(
   }
   if (follower !== undefined && fetchOffset < log.localLogStartOffset && !heals(fetch, target)) {
     // The follower restarts its log where this broker's local log starts (KIP-405).
-    fetch.addError(target, ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE, log.localLogStartOffset)
+    const logStartOffset = log.localLogStartOffset
+    fetch.addError(target, ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE, { logStartOffset })
     return undefined
   }
   const elsewhere =
@@ -119,61 +120,6 @@ function lookUp(fetch: FetchResponseBuilder, target: PartitionFetch): Partition 
     target.partition = fetch.directory.find(target.topic, target.byId, target.index)
   }
   return target.partition
-}
-
-/**
- * Reports whether the client's history differs from this log, or cannot be compared with it
- * (KIP-320), after adding that to the response.
- */
-function diverges(
-  fetch: FetchResponseBuilder,
-  target: PartitionFetch,
-  partition: Partition,
-): boolean {
-  if (target.lastFetchedEpoch < 0 && !hasSkippedRecords(fetch, target, partition)) return false
-  const { epoch, endOffset } = partition.log.endOffsetForEpoch(lastSharedEpoch(target, partition))
-  if (epoch === -1 || target.fetchOffset < partition.log.logStartOffset) {
-    reportOutOfRange(fetch, target, partition)
-    return true
-  }
-  if (epoch === target.lastFetchedEpoch && endOffset >= target.fetchOffset) return false
-  fetch.addDivergingEpoch(target, partition, { epoch, endOffset })
-  return true
-}
-
-/** Returns the highest epoch that the sender's log can have in common with this one. */
-function lastSharedEpoch(target: PartitionFetch, { log, leaderEpoch }: Partition): number {
-  const { lastFetchedEpoch: epoch, lastFetchedEpochId: id } = target
-  if (id !== 0 && epoch > leaderEpoch) return leaderEpoch - 1
-  return idsDiffer(id, log.epochIds.of(epoch)) ? epoch - 1 : epoch
-}
-
-/** Reports whether an empty follower may have got its log start in another history. */
-function hasSkippedRecords(
-  { options: { follower } }: FetchResponseBuilder,
-  { fetchOffset, logStartOffset }: PartitionFetch,
-  { log, leaderState }: Partition,
-): boolean {
-  if (follower === undefined) return false
-  const startsLater = fetchOffset === logStartOffset && logStartOffset > log.logStartOffset
-  return startsLater && leaderState.isUncompared(follower)
-}
-
-/**
- * Adds OFFSET_OUT_OF_RANGE to the response, with the log start offset for a follower. If this
- * replica is a follower that may get the offset soon, the error is OFFSET_NOT_AVAILABLE.
- */
-function reportOutOfRange(
-  fetch: FetchResponseBuilder,
-  target: PartitionFetch,
-  partition: Partition,
-): void {
-  const { log, isLeader } = partition
-  const isBehind = !isLeader && target.fetchOffset > log.logEndOffset
-  if (isBehind) fetch.addError(target, ErrorCode.OFFSET_NOT_AVAILABLE)
-  else if (fetch.options.follower === undefined) {
-    fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE)
-  } else fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE, log.logStartOffset)
 }
 
 /** Reports whether the throttle withholds records from a follower (KIP-73). */

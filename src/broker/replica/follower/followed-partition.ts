@@ -1,12 +1,13 @@
 import type { FetchRequestPartitionDraft } from '#protocol'
 import { type EpochId, type IdentifiedEpoch, idsDiffer } from '../../log/checkpoints/epoch-ids.ts'
+import { CopyReason } from '../../log/compaction-bounds.ts'
 import { MAX_RECENT_EPOCHS } from '../leader/log-relation.ts'
 import type { Partition } from '../partition.ts'
 
 const FIRST_RETRY_MS = 20
 /**
- * Fetch offset of a follower whose log has failed or is damaged. The leader treats it as one that
- * has lost all its records.
+ * Fetch offset of a follower whose log has failed, is damaged or must be copied again. The leader
+ * treats it as one that has lost all its records.
  */
 const LOST = -1
 /** The longest that the next fetch waits for a log, or goes on without its sync. */
@@ -31,6 +32,8 @@ export class FollowedPartition {
    * The position last sent to the leader, or undefined if the fetch session lacks the partition.
    */
   told: Position | undefined = undefined
+  /** Why the log must be copied again. That waits until this replica cannot be elected. */
+  copyReason: CopyReason = CopyReason.NONE
   #retryMs = FIRST_RETRY_MS
   /** The high watermark in the leader's last response. */
   #leaderHighWatermark = Number.POSITIVE_INFINITY
@@ -155,7 +158,7 @@ export class FollowedPartition {
   #position(): Position {
     const { log } = this.partition
     const { logStartOffset } = log
-    if (this.isLost || log.damage.length > 0) {
+    if (this.isLost || log.damage.length > 0 || this.copyReason !== CopyReason.NONE) {
       return {
         fetchOffset: LOST,
         durableOffset: LOST,
@@ -190,6 +193,7 @@ export class FollowedPartition {
       highWatermark,
       lastFetchedEpochId: log.epochIds.of(told.lastFetchedEpoch),
       recentEpochs: this.#recentEpochs(),
+      compaction: told.fetchOffset === LOST ? undefined : log.compaction.bounds.reported,
       ...told,
     }
   }

@@ -1,44 +1,28 @@
-import {
-  ErrorCode,
-  errorName,
-  type FetchRequestDraft,
-  type FetchResponse,
-  type FetchResponsePartitionData,
-  KafkaError,
-} from '#protocol'
+import { ErrorCode, type FetchRequestDraft, type FetchResponse } from '#protocol'
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
-import { DiskError, NetworkError, type Timer } from '../../../env/env.ts'
+import { NetworkError, type Timer } from '../../../env/env.ts'
 import { othersTurn, within } from '../../../env/pause.ts'
 import { ByteBudget } from '../../../env/scheduler.ts'
-import {
-  baseOffsetOf,
-  HEADER_BYTES,
-  isControl,
-  lastOffsetOf,
-  sizeOf,
-} from '../../../records/batch.ts'
 import { codecWork } from '../../../records/decompress.ts'
 import type { Partition } from '../partition.ts'
-import type { ReplicationThrottle } from '../replication-throttle.ts'
+import {
+  CODEC_WORK_PER_TURN,
+  FetchedPartitions,
+  type FetchedPartitionsOptions,
+} from './fetched-partitions.ts'
 import { FollowedPartition, MAX_WAIT_MS } from './followed-partition.ts'
-import { FollowerHealing, type HealingOptions } from './follower-healing.ts'
 import { FollowerSession } from './follower-session.ts'
 import { FollowerSyncs } from './follower-syncs.ts'
-import { startOver, truncateToLeader } from './follower-truncation.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 
-export interface FollowerFetcherOptions extends HealingOptions {
+export interface FollowerFetcherOptions extends FetchedPartitionsOptions {
   readonly leader: LeaderEndpoint
   /** How long a fetch may wait for new records. */
   readonly fetchWaitMs: () => number
-  /** The replication throttle, which all fetchers of this broker share. */
-  readonly throttle: ReplicationThrottle
 }
 
 const FIRST_RETRY_MS = 20
-/** Bytes that key indexes may decompress in one turn of the event loop, and for one partition. */
-const CODEC_WORK_PER_TURN = 16 * 1024 * 1024
 /** For this long after a partition is added, fetches wait only briefly, since more may follow. */
 const GATHERING_MS = 500
 const BRIEF_WAIT_MS = 50
@@ -61,7 +45,7 @@ export class FollowerFetcher {
   readonly #options: FollowerFetcherOptions
   readonly #followed = new Map<string, FollowedPartition>()
   readonly #session = new FollowerSession(this.#followed)
-  readonly #healing: FollowerHealing
+  readonly #fetched: FetchedPartitions
   readonly #syncs: FollowerSyncs
   #retryMs = FIRST_RETRY_MS
   /** Fetches that have failed since the last one that was answered. */
@@ -78,11 +62,15 @@ export class FollowerFetcher {
 
   constructor(options: FollowerFetcherOptions) {
     this.#options = options
-    this.#healing = new FollowerHealing(options)
     this.#syncs = new FollowerSyncs({
       clock: options.clock,
       maxBytes: () => options.config.get('replica.fetch.response.max.bytes'),
       synced: (followed) => this.#report(followed),
+    })
+    this.#fetched = new FetchedPartitions(options, {
+      syncs: this.#syncs,
+      mayFetchAhead: () => this.#session.mayFetchAhead,
+      wake: () => this.#wake?.(),
     })
   }
 
@@ -127,7 +115,7 @@ export class FollowerFetcher {
     this.#stopped = true
     this.#followed.clear()
     this.#options.leader.close()
-    this.#healing.stop()
+    this.#fetched.stop()
     this.#wake?.()
   }
 
@@ -316,210 +304,13 @@ export class FollowerFetcher {
           if (followed.isToldLost) this.unfollow(followed.partition)
           continue
         }
-        const work = this.#acceptPartition(followed, fetched)
+        const work = this.#fetched.accept(followed, fetched)
         if (work !== undefined) later.push(work)
       }
     }
     releaseFrame(response)
     if (later.length === 0) return this.#syncs.whenQuickSyncEnds()
     await within(this.#options.clock, MAX_WAIT_MS, Promise.all(later), () => undefined)
-  }
-
-  #acceptPartition(
-    followed: FollowedPartition,
-    fetched: FetchResponsePartitionData,
-  ): Promise<void> | undefined {
-    const { errorCode, divergingEpoch } = fetched
-    followed.partition.leaderState.toldCleanedOffset = fetched.cleanedOffset
-    if (followed.isToldLost) {
-      void this.#healing.heal(followed, fetched).then(() => this.#wake?.())
-      return undefined
-    }
-    if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
-      followed.diverged(fetched.epochIds)
-      return this.#change(followed, () =>
-        startOver(this.#options, followed, fetched.logStartOffset),
-      )
-    }
-    if (errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE) {
-      // The other partitions do not wait for the bucket.
-      void this.#startFromBucket(followed, fetched.logStartOffset)
-      return undefined
-    }
-    if (errorCode !== ErrorCode.NONE) {
-      this.#postpone(followed, errorCode)
-      return undefined
-    }
-    if (divergingEpoch.epoch >= 0) {
-      followed.diverged(fetched.epochIds)
-      return this.#change(followed, () => truncateToLeader(this.#options, followed, divergingEpoch))
-    }
-    const { logEndOffset } = followed.partition.log
-    const { fetchOffset = logEndOffset } = followed.told ?? {}
-    // The log has batches that found no space, and the leader has sent them again.
-    if (fetchOffset < logEndOffset) return this.#waitForRoom(followed, fetched, fetchOffset)
-    return this.#append(followed, fetched)
-  }
-
-  #append(
-    followed: FollowedPartition,
-    fetched: FetchResponsePartitionData,
-  ): Promise<void> | undefined {
-    const { acceptedBytes } = followed.partition
-    const changing = this.#appendBatches(followed, fetched)
-    const sizeBytes = followed.partition.acceptedBytes - acceptedBytes
-    const syncing = this.#syncs.appended(followed, sizeBytes, this.#session.mayFetchAhead)
-    return changing ?? syncing
-  }
-
-  #appendBatches(
-    followed: FollowedPartition,
-    fetched: FetchResponsePartitionData,
-  ): Promise<void> | undefined {
-    const { partition } = followed
-    const { records } = fetched
-    this.#options.throttle.copied(partition, records)
-    if (records?.[0]?.length) followed.adoptIds(fetched.epochIds)
-    // Batches that exceed this budget for decompression are left, and fetched again.
-    const workEnd = codecWork() + CODEC_WORK_PER_TURN
-    for (const chunk of records ?? []) {
-      for (let at = 0; at < chunk.length && codecWork() <= workEnd; ) {
-        const size = Math.min(Math.max(sizeOf(chunk, at), 1), chunk.length - at)
-        const batch = chunk.subarray(at, at + size)
-        if (this.#beginsBefore(partition, batch)) {
-          return this.#change(followed, () => this.#startInside(followed, fetched, batch))
-        }
-        // Markers may use the reserve, so that open transactions can end.
-        if (followed.lacksRoom && !(size >= HEADER_BYTES && isControl(batch, 0))) {
-          return this.#waitForRoom(followed, fetched, partition.log.logEndOffset)
-        }
-        const { errorCode, message } = partition.appendFetched(batch, followed.leaderEpoch)
-        if (errorCode !== ErrorCode.NONE) {
-          this.#postpone(followed, errorCode, message)
-          return undefined
-        }
-        at += size
-      }
-    }
-    followed.succeeded()
-    return this.#followOffsets(followed, fetched, partition.log.logEndOffset)
-  }
-
-  /** Leaves the rest of the records to a later fetch. */
-  #waitForRoom(
-    followed: FollowedPartition,
-    fetched: FetchResponsePartitionData,
-    sharedEnd: number,
-  ): Promise<void> | undefined {
-    const { clock, config } = this.#options
-    followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
-    return this.#followOffsets(followed, fetched, sharedEnd)
-  }
-
-  /** Takes over the leader's offsets. Both logs are known to agree below `sharedEnd`. */
-  #followOffsets(
-    followed: FollowedPartition,
-    { highWatermark, logStartOffset }: FetchResponsePartitionData,
-    sharedEnd: number,
-  ): Promise<void> | undefined {
-    const { partition } = followed
-    followed.compareWith(highWatermark, this.#options.clock.monotonicMs())
-    partition.followHighWatermark(Math.min(highWatermark, sharedEnd))
-    const hasMoved = logStartOffset > partition.log.logStartOffset
-    if (!hasMoved || logStartOffset > partition.highWatermark) return undefined
-    return this.#change(followed, () => partition.log.advanceLogStart(logStartOffset))
-  }
-
-  /**
-   * Reports whether the leader's log starts in the middle of this batch. The empty log here starts
-   * at the same offset, but batches are sent whole.
-   */
-  #beginsBefore({ log }: Partition, batch: Buffer): boolean {
-    return (
-      log.logStartOffset === log.logEndOffset &&
-      log.logEndOffset > 0 &&
-      batch.length >= HEADER_BYTES &&
-      baseOffsetOf(batch, 0) < log.logEndOffset &&
-      lastOffsetOf(batch, 0) >= log.logEndOffset
-    )
-  }
-
-  async #startInside(
-    followed: FollowedPartition,
-    fetched: FetchResponsePartitionData,
-    batch: Buffer,
-  ): Promise<void> {
-    bigBuffers.retain(batch)
-    try {
-      await followed.partition.truncation.restartAt(baseOffsetOf(batch, 0))
-      if (followed.isCurrent) await this.#append(followed, fetched)
-    } finally {
-      bigBuffers.release(batch)
-    }
-  }
-
-  #postpone(followed: FollowedPartition, errorCode: number, reason?: string): void {
-    const { clock, config, logger, events, leaderId } = this.#options
-    const { topic, index: partition } = followed.partition
-    followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
-    const fields = { topic, partition, leaderId, errorCode, reason }
-    logger.debug(fields, 'a partition could not be fetched')
-    if (isRetriable(errorCode)) return
-    const cause = { leaderId, error: errorName(errorCode), reason }
-    events.add('warn', followed.partition, cause, 'partitions could not be fetched')
-  }
-
-  // Bringing the log in line with the leader's.
-
-  /**
-   * Runs a change of the log that takes time. After a failure either the log has failed, or the
-   * change is retried.
-   */
-  async #change(followed: FollowedPartition, work: () => Promise<void>): Promise<void> {
-    try {
-      await work()
-    } catch (error) {
-      if (!(error instanceof KafkaError || error instanceof DiskError)) throw error
-      // A stop of the broker interrupts the change, and the next start repeats it.
-      if (this.#stopped) return
-      const { topic, index: partition } = followed.partition
-      const { clock, config, logger } = this.#options
-      followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
-      logger.warn(
-        { err: error, topic, partition },
-        'the log could not be truncated to match the leader',
-      )
-    }
-  }
-
-  /**
-   * Restarts the log at the end of a segment in the bucket, because the leader has the next offset
-   * only there (KIP-405). `localStartOffset` is where the leader's local log starts.
-   */
-  async #startFromBucket(followed: FollowedPartition, localStartOffset: number): Promise<void> {
-    const { config, events, leaderId } = this.#options
-    const { partition } = followed
-    const moved = ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE
-    if (partition.remoteLog === undefined) {
-      this.#postpone(followed, moved, 'ottla.remote.storage.url is not set on this broker')
-      return
-    }
-    followed.resumeMs = Number.POSITIVE_INFINITY
-    try {
-      const isFromEnd = config.get('follower.fetch.last.tiered.offset.enable')
-      const { offset, history } = await partition.remoteLog.restartPoint(
-        localStartOffset,
-        isFromEnd,
-      )
-      if (!followed.isCurrent) return
-      await partition.truncation.restartAt(offset, history)
-      events.add('info', partition, { leaderId }, 'logs restarted behind their part in the bucket')
-      followed.resumeMs = Number.NEGATIVE_INFINITY
-    } catch (error) {
-      if (!(error instanceof KafkaError || error instanceof DiskError)) throw error
-      if (followed.isCurrent) this.#postpone(followed, moved, error.message)
-    }
-    this.#wake?.()
   }
 }
 
@@ -536,14 +327,4 @@ function releaseFrame({ responses }: FetchResponse): void {
       return
     }
   }
-}
-
-/** Reports whether the error is normal for a moment after a failover. */
-function isRetriable(errorCode: number): boolean {
-  return (
-    errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH ||
-    errorCode === ErrorCode.FENCED_LEADER_EPOCH ||
-    errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ||
-    errorCode === ErrorCode.UNKNOWN_TOPIC_ID
-  )
 }

@@ -4,6 +4,7 @@ import { DiskError, NetworkError } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { HEADER_BYTES, sizeOf } from '../../../records/batch.ts'
 import { damageOf } from '../../../records/validate.ts'
+import { CopyReason } from '../../log/compaction-bounds.ts'
 import { NoIntactCopy } from '../../log/scrub/merged-batches.ts'
 import { SerialQueue } from '../../log/serial-queue.ts'
 import type { FollowedPartition } from './followed-partition.ts'
@@ -24,8 +25,8 @@ const EMPTY_FETCHES = 300
 const EMPTY_PAUSE_MS = 100
 
 /**
- * Heals damaged logs with the batches of one leader. It takes one log at a time, and has its own
- * connection meanwhile, so that the other partitions do not wait.
+ * Heals damaged logs with the batches of one leader, and restarts those that must be copied again.
+ * It takes one log at a time, and has its own connection, so that other partitions do not wait.
  */
 export class FollowerHealing {
   readonly #options: HealingOptions
@@ -63,6 +64,11 @@ export class FollowerHealing {
     const startMs = clock.monotonicMs()
     try {
       if (partition.log.damage.length > 0) await this.#replaceDamaged(followed, startOffset)
+      else if (followed.copyReason !== CopyReason.NONE) {
+        this.#requireFollowed(followed)
+        await partition.truncation.copyAgain(startOffset, followed.copyReason)
+      }
+      followed.copyReason = CopyReason.NONE
       followed.succeeded()
       return 0
     } catch (error) {
@@ -125,7 +131,9 @@ export class FollowerHealing {
 
   async #read(followed: FollowedPartition, offset: number): Promise<Buffer[]> {
     for (let count = 0; count < EMPTY_FETCHES; count++) {
-      const { errorCode, bytes } = await this.#fetch(followed, offset)
+      const { errorCode, bytes, compaction } = await this.#fetch(followed, offset)
+      const { bounds } = followed.partition.log.compaction
+      if (compaction.requiredOffset >= 0 && bounds.inherit(compaction, offset)) await bounds.store()
       if (bytes.length > 0 || isUnreadable(errorCode)) return intactBatches(bytes)
       if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorCode)
       await pause(this.#options.clock, EMPTY_PAUSE_MS)
@@ -153,11 +161,11 @@ export class FollowerHealing {
     // The leader is a broker of this cluster, so it sends only known codes.
     const errorCode = (fetched ?? response).errorCode as ErrorCode
     if (fetched === undefined) throw new KafkaError(errorCode)
-    const { divergingEpoch, records } = fetched
+    const { divergingEpoch, records, compaction } = fetched
     const bytes = Buffer.concat(records ?? [])
     // All records are parts of one frame, so one release is enough.
     bigBuffers.releaseAll(records?.slice(0, 1) ?? [])
-    return { errorCode, divergingEpoch, bytes }
+    return { errorCode, divergingEpoch, bytes, compaction }
   }
 }
 

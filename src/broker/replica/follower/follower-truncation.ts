@@ -31,7 +31,8 @@ export async function truncateToLeader(
   const { logger, events, leaderId } = options
   logger.debug({ ...fields, logEndOffset: log.logEndOffset }, 'log truncated')
   events.add('info', partition, { leaderId }, 'logs truncated to match their leader')
-  // A leader that has copied a compacted log does not know the epochs of which no record was left.
+  // A leader that has copied a compacted log from a release before 0.6.0 does not know the epochs
+  // of which no record was left.
   const { highWatermark, config } = partition
   const isCompactedAway =
     config['cleanup.policy'].includes('compact') && diverging.endOffset >= highWatermark
@@ -48,9 +49,10 @@ export async function startOver(
   options: TruncationOptions,
   { partition }: FollowedPartition,
   offset: number,
+  sharedEnd = -1,
 ): Promise<void> {
   const { topic, index, log } = partition
   const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
   options.logger.warn(fields, 'log restarted at the start offset of the leader')
-  await partition.truncation.restartAt(offset)
+  await partition.truncation.startOver(offset, sharedEnd)
 }
