@@ -16,7 +16,7 @@ export const SETS = {
   /** Long simulations, models, clusters of processes and walks through the manual. */
   slow: [
     'test/{cluster,operator,slow}/**/*.test.ts',
-    'test/sim/{bad-disk,breakages,cluster,enumeration,failover,first-node,histories,metadata-damage,quorum,simulate}.test.ts',
+    'test/sim/{bad-disk,breakages,cluster,compacted-replicas,enumeration,failover,first-node,histories,metadata-damage,quorum,simulate}.test.ts',
     'test/sim/services/simulate.test.ts',
     'test/docs/{examples,first-pages}.test.ts',
     'test/hostile/fuzz.test.ts',

@@ -7,7 +7,12 @@ export const TEST_GROUPS: Readonly<Record<string, readonly string[]>> = {
   'tests-sim': ['sim/'],
   'tests-sim-breakages': ['sim/breakages'],
   'tests-sim-cluster': ['sim/cluster', 'sim/failover', 'sim/quorum', 'sim/metadata-damage'],
-  'tests-sim-bad-disk': ['sim/bad-disk', 'sim/first-node', 'sim/histories'],
+  'tests-sim-bad-disk': [
+    'sim/bad-disk',
+    'sim/compacted-replicas',
+    'sim/first-node',
+    'sim/histories',
+  ],
   'tests-sim-services': ['sim/services/'],
   'tests-log': ['unit/broker/log/'],
   'tests-replication': ['unit/broker/replica/', 'unit/broker/quorum/', 'cluster/'],

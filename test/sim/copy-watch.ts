@@ -2,6 +2,7 @@ import type { ClusterImage, PartitionImage } from '../../src/broker/metadata/ima
 import type { Partition as Replica } from '../../src/broker/replica/partition.ts'
 import type { SimBroker } from './broker.ts'
 import { keyOf, type Partition } from './client.ts'
+import { copiesAgainOn } from './replica-state.ts'
 import type { World } from './world.ts'
 
 /**
@@ -51,7 +52,10 @@ export class CopyWatch {
       if (replica === undefined) continue
       const { logEndOffset, localLogStartOffset, sizeBytes } = replica.log
       const committed = this.#committed.get(replica) ?? 0
-      if (logEndOffset < committed) {
+      // A compacted log that is copied again stays beside the new one until that is in sync.
+      if (logEndOffset < committed && hasCopyOf(broker, partition)) {
+        this.#committed.delete(replica)
+      } else if (logEndOffset < committed) {
         this.#report(partition, `${broker.name} cut its log from ${committed} to ${logEndOffset}`)
       } else if (localLogStartOffset >= Math.max(committed, replica.highWatermark)) {
         this.#committed.delete(replica)
@@ -69,4 +73,11 @@ export class CopyWatch {
   #report(partition: Partition, what: string): void {
     this.#world.fail(new Error(`no-copy-goes-early: ${keyOf(partition)}: ${what}`))
   }
+}
+
+/** Reports whether the broker still has the copy that it made when it last gave up this log. */
+function hasCopyOf(broker: SimBroker, { topic, index }: Partition): boolean {
+  const line = copiesAgainOn([broker]).findLast((each) => each.includes(`/${topic}-${index}.`))
+  const folder = /"folder":"([^"]+)"/.exec(line ?? '')?.[1]
+  return folder !== undefined && broker.disk.files().some((file) => file.startsWith(`${folder}/`))
 }

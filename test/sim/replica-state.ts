@@ -62,7 +62,7 @@ function recordsIn(batch: Buffer): Written[] {
 }
 
 /** Returns undefined while files of the log are being replaced, or lack committed records. */
-function storedStateOf({ disk }: SimBroker, log: Log): string[] | undefined {
+export function storedStateOf({ disk }: SimBroker, log: Log): string[] | undefined {
   const { highWatermark, writtenOffset, isOpen, damage } = log
   if (!isOpen || damage.length > 0 || writtenOffset < highWatermark) return undefined
   const contents: Buffer[] = []

@@ -111,17 +111,23 @@ export class EpochIds {
     const ended = epochs.map(({ epoch, id }, at) => {
       return { epoch, id, endOffset: epochs[at + 1]?.startOffset ?? logEndOffset }
     })
-    const first = epochs[0]?.epoch ?? Number.POSITIVE_INFINITY
-    return [...this.deleted.filter(({ epoch }) => epoch < first), ...ended]
+    const { epoch: first = Number.POSITIVE_INFINITY, startOffset = logEndOffset } = epochs[0] ?? {}
+    // A start may find the log shorter than its summary says. A missing epoch would then mislead.
+    const isConsecutive = (this.deleted.at(-1)?.endOffset ?? 0) >= startOffset
+    return isConsecutive ? [...this.deleted.filter(({ epoch }) => epoch < first), ...ended] : ended
   }
 
   /** Must be called before the log start moves to `offset`. */
-  noteDeletion(offset: number, areAllInSync: boolean): void {
+  noteDeletion(offset: number, logEndOffset: number, areAllInSync: boolean): void {
     // A broker that is alone has no ids, and no other replica.
     if (!this.#file?.get(this.#key)?.size) return
     const count = areAllInSync ? MAX_DELETED_EPOCHS : MAX_DELETED_EPOCHS_OUT_OF_SYNC
-    const all = this.ended(Number.POSITIVE_INFINITY)
-    this.deleted = all.filter(({ endOffset }) => endOffset <= offset).slice(-count)
+    const all = this.ended(logEndOffset)
+    // The epoch that contains the new start is listed too, since a truncation may end it there.
+    const last = all.findIndex(({ endOffset }) => endOffset >= offset)
+    this.deleted = all
+      .slice(Math.max(0, last + 1 - count), last + 1)
+      .map((each) => ({ ...each, endOffset: Math.min(each.endOffset, offset) }))
   }
 
   /** Makes the ids durable. Returns undefined if they are. Rejects with `DiskError`. */

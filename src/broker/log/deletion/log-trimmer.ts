@@ -72,7 +72,8 @@ export class LogTrimmer {
     return this.#parts.changes.run(async () => {
       if (offset <= this.totalStartOffset) return
       if (offset > this.#parts.writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
-      this.#log.epochIds.noteDeletion(offset, this.#log.owner.areAllInSync?.() ?? true)
+      const { epochIds, logEndOffset, owner } = this.#log
+      epochIds.noteDeletion(offset, logEndOffset, owner.areAllInSync?.() ?? true)
       if (this.remotePart !== undefined && offset < this.startOffset) {
         await this.#noteRemote({ ...this.remotePart, startOffset: offset })
       } else await this.#noteDeletedBelow(offset)

@@ -3,6 +3,7 @@ import { keyedRecords } from '../../../../src/broker/backup/batches.ts'
 import { LogPart } from '../../../../src/broker/backup/log-part.ts'
 import { internalTopicConfigs } from '../../../../src/broker/controller/internal-topic-settings.ts'
 import { SerialQueue } from '../../../../src/broker/log/serial-queue.ts'
+import { batchesOf } from '../../../../src/broker/log/wal/format.ts'
 import { InternalTopicStore } from '../../../../src/broker/replica/internal-topic-store.ts'
 import {
   isInternalTopic,
@@ -13,6 +14,7 @@ import {
 import { KIB, MIB } from '../../../../src/config/keys/row.ts'
 import { OWN_TOPICS, QUERY_STATE_PREFIX, stateConfigs } from '../../../../src/config/own-topics.ts'
 import { TimeBudget } from '../../../../src/env/time-budget.ts'
+import { isControl, recordCountOf } from '../../../../src/records/batch.ts'
 import { World } from '../replica/world.ts'
 
 const VALUE_BYTES = 32 * KIB
@@ -115,6 +117,29 @@ describe('the markers of committed offsets', () => {
     await transact(90)
     await clean(15_000)
     expect([await loaded(), log.sizeBytes]).toEqual(['r2 C2 A1 r1 C1', sizeBytes])
+  })
+
+  it('keep their record for delete.retention.ms if the header must stay', async () => {
+    const { log, transact, clean, world, store } = await withTransactions()
+    const recordCounts = async () => {
+      const { chunks } = await log.read(0, 100 * MIB, log.logEndOffset, true)
+      const markers = [...batchesOf(Buffer.concat(chunks))].filter((batch) => isControl(batch, 0))
+      return markers.map((batch) => recordCountOf(batch, 0))
+    }
+    world.setConfig(OFFSETS_TOPIC, 'min.cleanable.dirty.ratio', '0')
+    world.setConfig(OFFSETS_TOPIC, 'delete.retention.ms', '60000')
+    // The last batch of a producer that has only markers keeps its header.
+    const marker = { producerId: 2, producerEpoch: 1, coordinatorEpoch: 0, transactionVersion: 1 }
+    await store.appendMarker(0, 0, { ...marker, committed: true })
+    const round = async (afterMs: number) => {
+      await transact(1)
+      await log.compaction.seal()
+      await clean(afterMs)
+    }
+    for (let count = 0; count < 4; count++) await round(1_000)
+    expect(await recordCounts()).toEqual([1, 1, 1])
+    await round(log.config['delete.retention.ms'])
+    expect((await recordCounts())[0]).toBe(0)
   })
 
   it('stay until every replica has compacted as far', async () => {
