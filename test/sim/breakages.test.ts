@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { Run } from '../../src/broker/log/keys/run.ts'
+import { Log } from '../../src/broker/log/log.ts'
 import { MetadataDelta } from '../../src/broker/metadata/metadata-delta.ts'
 import { FetchResponseBuilder } from '../../src/broker/replica/fetch/fetch-response-builder.ts'
 import { FollowerHealing } from '../../src/broker/replica/follower/follower-healing.ts'
@@ -203,4 +204,15 @@ test('the checks detect a leader that trusts its log after a blackout', async ()
   expect(broken).toMatch(/nothing-lost|committed-offsets|no-copy-goes-early|OUT_OF_ORDER_SEQUENCE/)
   vi.restoreAllMocks()
   expect((await simulateCluster({ seed, ...options })).broken).toEqual([])
+}, 300_000)
+
+test('the checks detect a change that does not end the idleness of a partition', async () => {
+  const { attach } = Log.prototype
+  const spy = vi.spyOn(Log.prototype, 'attach')
+  spy.mockImplementation(function (this: Log, owner) {
+    attach.call(this, { ...owner, onChange: undefined })
+  })
+  onTestFinished(() => spy.mockRestore())
+  const options = { cast: light, upkeep: true, tiered: false, durationMs: 5_000 }
+  expect((await simulateCluster({ seed: 1, ...options })).broken.join()).toMatch(/idle-is-quiet/)
 }, 300_000)

@@ -98,6 +98,7 @@ if (values.like !== undefined && like === undefined) {
 const startedMs = performance.now()
 let failures = 0
 let events = 0
+let idleLooks = 0
 let copiesAgain = 0
 let virtualMs = 0
 const reached = { crashes: 0, powerCuts: 0, replay: 0, afterTruncation: 0, bucket: 0, like: 0 }
@@ -113,6 +114,7 @@ for (let seed = first; seed < first + count; seed++) {
       ? await simulateCluster({ upkeep, crashes, damage, blackouts, ...options })
       : await (values.restores ? simulateRestores : simulate)(options)
   events += result.events
+  idleLooks += result.idleLooks ?? 0
   copiesAgain += result.copiesAgain ?? 0
   virtualMs += result.virtualMs
   for (const machine of result.replays) {
@@ -137,7 +139,7 @@ console.log(
     `${reached.crashes} crashes, ${reached.powerCuts} of them power cuts; replay restored records ` +
     `in ${reached.replay} seeds, after a truncation in ${reached.afterTruncation}; ` +
     `records were read from the bucket in ${reached.bucket}; ottla.like was set in ${reached.like}; ` +
-    `${copiesAgain} compacted logs were copied again`,
+    `${copiesAgain} compacted logs were copied again; ${idleLooks} looks at idle partitions`,
 )
 process.exit(failures === 0 ? 0 : 1)
 

@@ -12,6 +12,7 @@ import { LOG_DIRECTORIES, SimCluster } from './cluster.ts'
 import { CopyWatch } from './copy-watch.ts'
 import { FileDamage, strikeEachReplica } from './file-damage.ts'
 import { History } from './history.ts'
+import { IdleWatch } from './idle-watch.ts'
 import { likeOfSeed, likeSettings } from './like.ts'
 import { SimInternet } from './network.ts'
 import { type DiskPace, NORMAL_PACE } from './paced-disk.ts'
@@ -20,6 +21,7 @@ import { copiesAgainOn, requireSameState } from './replica-state.ts'
 import type { SimulationResult } from './simulate.ts'
 import { isTieredSeed, Tiering } from './tiering.ts'
 import type { Cast } from './workload/cast.ts'
+import { IdleTopic } from './workload/idle.ts'
 import { Scene } from './workload/scene.ts'
 import { transactions } from './workload/transactions.ts'
 import { World } from './world.ts'
@@ -178,6 +180,7 @@ class ClusterSimulation {
   readonly #isQuick: boolean
   readonly #damage = new Map<SimBroker, FileDamage>()
   readonly #tiering: Tiering | undefined
+  readonly #idleWatch = new IdleWatch()
   readonly #hadBadDisk = new Set<SimBroker>()
   #isHealing = false
   #hasDamaged = false
@@ -252,6 +255,7 @@ class ClusterSimulation {
       tiering: this.#tiering?.figures,
       replays: this.#cluster.brokers.map(({ replays }) => replays),
       copiesAgain: copiesAgainOn(this.#cluster.brokers).length,
+      idleLooks: this.#idleWatch.looks,
       broken,
       history: this.#history,
       log: this.#cluster.brokers.flatMap(({ logger }, id) =>
@@ -266,8 +270,14 @@ class ClusterSimulation {
     for (const broker of brokers) broker.start()
     await this.#whole('the first start')
     await world.finish(this.#cast.prepare(this.#scene), 60_000, 'topics')
+    const idle = world.seed % 3 === 1 ? new IdleTopic(this.#scene, brokers) : undefined
+    if (idle !== undefined) await world.finish(idle.prepare(), 60_000, 'the idle topic')
     await this.#whole('topics')
-    const clients = this.#cast.work(this.#scene, false)
+    const clients = Promise.all([
+      this.#cast.work(this.#scene, false),
+      idle?.work(),
+      this.#idleWatch.run(world, brokers, () => this.#scene.isEnding),
+    ])
     this.#tiering?.begin(this.#scene, brokers)
     const faults = Promise.all([
       this.#strikeAgainAndAgain(),

@@ -5,6 +5,7 @@ import { buildBatch } from '../../src/records/build.ts'
 import type { Settings, SimBroker } from './broker.ts'
 import type { Partition } from './client.ts'
 import { History } from './history.ts'
+import { IdleWatch } from './idle-watch.ts'
 import { controllerOf, Machines, OFFSETS, TRANSACTIONS } from './machines.ts'
 import { requireAgreement, segmentsOn, valuesIn } from './replica-contents.ts'
 import { copiesAgainOn, requireSameState } from './replica-state.ts'
@@ -165,7 +166,8 @@ class RestoreSimulation {
     const writers = ['one', 'other'].map((name) =>
       new KeyedWriter(run.clientOptions(name)).run(world, KEYED, () => this.#isEnding),
     )
-    const work = Promise.all([...producers, ...writers, this.#trim(), this.#watch()])
+    const watches = [this.#watch(), new IdleWatch().run(world, nodes, () => this.#isEnding)]
+    const work = Promise.all([...producers, ...writers, this.#trim(), ...watches])
     for (let left = world.random.between(2, 3); left > 0; left--) {
       await world.finish(this.#round(left === 1), LIMIT_MS, 'a round')
     }

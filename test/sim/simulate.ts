@@ -57,6 +57,8 @@ export interface SimulationResult {
   /** Violated promises; empty if the run succeeded. */
   /** How often a follower has given up a compacted log, and copied it again. */
   readonly copiesAgain?: number
+  /** How often the checks have looked at a partition that was idle in a fetch session. */
+  readonly idleLooks?: number
   readonly broken: readonly string[]
   readonly history: History
   readonly log: readonly string[]

@@ -61,8 +61,10 @@ export class LogCompaction {
   }
 
   noteCleaned(offset: number): void {
+    const isNews = offset !== this.cleanedOffset
     this.#cleanedOffset = offset
     this.#cleanedCutCount = this.#parts.changes.cutCount
+    if (isNews) this.#log.owner.onChange?.()
   }
 
   /** Returns all segments, oldest first; the last one is active. */

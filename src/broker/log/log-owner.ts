@@ -15,6 +15,8 @@ export interface OwnerOf<Log> {
    * never from inside `append`. All batches of one turn of the event loop share one call.
    */
   readonly onProgress: () => void
+  /** Called when damage was found or the cleaned offset has changed, which moves no other offset. */
+  readonly onChange?: () => void
   /**
    * Returns the high watermark, above which retention deletes nothing. The default is that of the
    * last checkpoint; for a new log, the written offset with flush policy `os`, else the durable

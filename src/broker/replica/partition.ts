@@ -20,6 +20,7 @@ import { type AppendResult, refuseAppend } from '../log/writing/append-result.ts
 import type { PartitionImage } from '../metadata/image.ts'
 import { readWhole } from '../tiered/reading/whole-log.ts'
 import type { RemoteLog } from '../tiered/remote-log.ts'
+import { ChangeNotifier } from './change-notifier.ts'
 import { SharedReads } from './fetch/shared-reads.ts'
 import { WaitingFetches } from './fetch/waiting-fetches.ts'
 import type { FollowerOffsets } from './leader/follower-state.ts'
@@ -67,6 +68,7 @@ export class Partition {
   readonly verifications = new Verifications()
   /** Fetches parked on this partition. */
   readonly waiting = new WaitingFetches()
+  readonly changes = new ChangeNotifier()
   /** Callbacks for others that wait for new records; called at the end of the turn. */
   readonly watchers = new Set<() => void>()
   isLeader = false
@@ -152,6 +154,7 @@ export class Partition {
       cleanedByAll: () => this.leaderState.cleanedByAll,
       keySource: this.#keySource,
       onProgress: () => this.#progressed(),
+      onChange: () => this.changes.changed(),
       highWatermark: () => this.highWatermark,
       onPause: (done) => {
         void this.untilDone(done)
@@ -186,7 +189,7 @@ export class Partition {
     this.leaderState.begin(image)
     this.inSyncChanged()
     // Wakes parked fetches that carry the previous epoch, so that they are fenced.
-    this.#onProgress(this)
+    this.wakeReaders()
   }
 
   /** Called when the ISR, or the set of replicas that the high watermark waits for, changes. */
@@ -240,8 +243,9 @@ export class Partition {
   }
 
   /** Makes parked fetches and watchers look again, at the end of the turn. */
-  wakeReaders(): void {
-    this.#onProgress(this)
+  wakeReaders(isBehindAcks = false): void {
+    this.changes.changed()
+    this.#onProgress(this, isBehindAcks)
   }
 
   get config(): TopicConfig {
@@ -466,12 +470,14 @@ export class Partition {
     })
     const settled = done.then(goOn, goOn)
     this.changing = settled
+    this.changes.changed()
     return done
   }
 
   lowerHighWatermark(offset: number): void {
     this.highWatermark = offset
     this.#markOffset = offset
+    this.changes.changed()
   }
 
   /** Resolves when all below `offset` is committed. Rejects if this replica stops leading. */
@@ -508,6 +514,7 @@ export class Partition {
   /** Called when the written or synced end of the log has advanced, or the log has failed. */
   #progressed(): void {
     if (this.closed) return
+    this.changes.changed()
     if (this.log.failed !== undefined) {
       this.#giveUp(ErrorCode.KAFKA_STORAGE_ERROR)
       this.leaderState.remote?.leave()
@@ -515,7 +522,7 @@ export class Partition {
     }
     if (this.isLeader) this.#advanceHighWatermark()
     // Followers read everything that is written, committed or not.
-    if (this.leaderState.remote !== undefined) this.#onProgress(this)
+    if (this.leaderState.remote !== undefined) this.wakeReaders()
     // Appends with acks=1 are answered after the high watermark has moved, so that with one in-sync
     // replica the end offset includes them at once. They fail if this leader was replaced.
     const errorCode = this.isLeader ? this.refusal(-1) : ErrorCode.NONE
@@ -554,7 +561,7 @@ export class Partition {
     if (offset === this.log.logEndOffset) this.committedBytes = this.acceptedBytes
     const isBehindAcks = !this.#awaitingCommit.isEmpty && this.#flushPolicy() === 'sync'
     this.#awaitingCommit.settleUpTo(offset, ErrorCode.NONE)
-    this.#onProgress(this, isBehindAcks)
+    this.wakeReaders(isBehindAcks)
   }
 
   /**
@@ -575,7 +582,7 @@ export class Partition {
     this.#awaitingLeader.settleAll(errorCode)
     this.#awaitingCommit.settleAll(errorCode)
     this.leaderState.awaitingDeletion.settleAll(errorCode)
-    this.#onProgress(this)
+    this.wakeReaders()
   }
 }
 

@@ -146,7 +146,8 @@ export class ReplicaManager {
 
   /** Answers all parked fetches when the broker stops. Appends in progress still finish. */
   completeParkedFetches(): void {
-    for (const { waiting } of this.partitions()) {
+    for (const { waiting, changes } of this.partitions()) {
+      changes.changed()
       while (waiting.first !== undefined) waiting.first.waiter?.expire()
     }
   }
@@ -254,6 +255,11 @@ export class ReplicaManager {
   /** The brokers that do not answer the fetches of this one. */
   get silentLeaders(): number[] {
     return this.#topics.fetchers.silentLeaders
+  }
+
+  /** True if no other broker can have replaced this one as a leader unnoticed. */
+  get isInTouch(): boolean {
+    return this.#options.isInTouch()
   }
 
   /** True if other brokers may lead partitions of this one without its knowledge. */

@@ -1,4 +1,5 @@
 import {
+  type Address,
   Client,
   type ClientOptions,
   type Generation,
@@ -58,8 +59,10 @@ export class Scene {
     this.trimmed = options.trimmed
   }
 
-  client(name: string, random: SeededRandom): Client {
-    return this.#track(new Client(this.#clientOptions(name, random)))
+  /** With `address`, the client talks only to that broker. */
+  client(name: string, random: SeededRandom, address?: Address): Client {
+    const options = this.#clientOptions(name, random)
+    return this.#track(new Client(address ? { ...options, addressOf: () => address } : options))
   }
 
   transactionClient(name: string, random: SeededRandom): TransactionClient {

@@ -56,7 +56,12 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
   if (follower !== undefined && access?.mayOnCluster(Operation.CLUSTER_ACTION) === false) {
     return refuseReplica(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   }
-  const fetchContext = context.broker.fetchSessions.open(request, byId, follower !== undefined)
+  const isInDoubt = follower === undefined && !context.broker.replicas.isInTouch
+  const fetchContext = context.broker.fetchSessions.open(request, byId, {
+    follower,
+    access,
+    isInDoubt,
+  })
   if (typeof fetchContext === 'number') {
     return { throttleTimeMs: 0, errorCode: fetchContext, sessionId: 0, responses: [] }
   }
@@ -71,7 +76,8 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     ? splitByAccess(fetchContext.targets, (target) => mayRead(context, access, target))
     : { allowed: fetchContext.targets, refused: NONE_REFUSED }
   if (context.broker.topicClients?.isWatching && follower === undefined) {
-    const topics = allowed.map(({ topic }) => topic)
+    const idle = fetchContext.session?.targets.filter(({ idleIn }) => idleIn !== undefined) ?? []
+    const topics = [...allowed, ...idle].map(({ topic }) => topic)
     context.broker.topicClients.note(context, topics, byId)
   }
   const reading = new Fetch(context.broker.replicas, context.broker.clock, allowed, {
@@ -81,7 +87,9 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     readCommitted: request.isolationLevel === READ_COMMITTED,
     follower,
     rackId: follower === undefined ? request.rackId : '',
-    onlyNews: fetchContext.incremental,
+    onlyNews: fetchContext.session !== undefined,
+    // A fetch that may read none of its partitions is answered at once.
+    session: refused.length === fetchContext.session?.size ? undefined : fetchContext.session,
     sendsFiles: context.caller.sendsFiles,
     cutsLastBatch: follower === undefined && !departsFor(context, 'whole batches'),
     messages: context.apiVersion < FIRST_VERSION_WITH_BATCHES ? messagesFor(context) : undefined,
@@ -102,8 +110,8 @@ function waitMsOf({ broker, caller }: RequestContext, askedMs: number): number {
 }
 
 /**
- * Reports whether the caller may read a partition. Every request checks all partitions of its
- * session, since ACLs may have changed, or another principal may have opened the session.
+ * Reports whether the caller may read a partition. All partitions of a session are checked again
+ * once ACLs have changed, or another principal uses it.
  */
 function mayRead(
   context: RequestContext,

@@ -24,6 +24,7 @@ export class FoundDamage {
     if (!this.#log.isOpen || segment.removed) return
     const known = this.#offsets.get(segment) ?? -1
     this.#offsets.set(segment, Math.max(known, offset))
+    this.#log.owner.onChange?.()
     if (known >= this.#log.localLogStartOffset) return
     const fields = { directory: this.#log.directory, offset, reason }
     this.#logger.error(fields, 'stored batches are damaged and cannot be served')

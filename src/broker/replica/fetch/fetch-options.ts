@@ -19,6 +19,13 @@ export interface PartitionDirectory {
   readonly fetchMemory: FetchMemory
 }
 
+/** The fetch that is answering the last request of a session. */
+export interface SessionFetch {
+  /** Takes in a partition that was idle, and has changed. */
+  add(target: PartitionFetch): void
+  expire(): void
+}
+
 export interface FetchOptions {
   readonly maxWaitMs: number
   readonly minBytes: number
@@ -33,6 +40,8 @@ export interface FetchOptions {
   readonly rackId: string
   /** True if the response omits unchanged partitions (incremental fetch sessions, KIP-227). */
   readonly onlyNews: boolean
+  /** The session of an incremental fetch. Its idle partitions are not among the targets. */
+  readonly session?: { fetch: SessionFetch | undefined } | undefined
   /** Whether the connection can send records from the files of the log. */
   readonly sendsFiles: boolean
   /** True if the start of the next batch fills the room after the last whole one, as in Kafka. */

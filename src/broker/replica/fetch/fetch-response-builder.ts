@@ -70,7 +70,7 @@ export class FetchResponseBuilder {
   readonly directory: PartitionDirectory
   readonly options: FetchOptions
   protected readonly clock: Clock
-  protected readonly targets: readonly PartitionFetch[]
+  protected readonly targets: PartitionFetch[]
   /**
    * True in the first round of reading, the only one in which a follower's offsets are recorded.
    */
@@ -115,7 +115,7 @@ export class FetchResponseBuilder {
   constructor(
     directory: PartitionDirectory,
     clock: Clock,
-    targets: readonly PartitionFetch[],
+    targets: PartitionFetch[],
     options: FetchOptions,
   ) {
     this.directory = directory
@@ -274,9 +274,9 @@ export class FetchResponseBuilder {
 
   /**
    * Adds a partition without records if its high watermark or another bound has changed. Otherwise
-   * `build` adds it later, and only to a full response.
+   * `build` adds it later, and only to a full response. Returns true if a bound has changed.
    */
-  addWithoutRecords(target: PartitionFetch, partition: Partition): void {
+  addWithoutRecords(target: PartitionFetch, partition: Partition): boolean {
     const { follower, onlyNews } = this.options
     const hasNewBound = this.hasNewBound(target, partition)
     if (follower !== undefined && hasNewBound) {
@@ -288,6 +288,7 @@ export class FetchResponseBuilder {
     const isForFollower = follower !== undefined && !onlyNews
     if (hasNewBound || isForFollower)
       this.#fetched.push(this.#partitionResponse(target, partition, undefined))
+    return hasNewBound
   }
 
   /** Reports whether the high watermark, the log start offset or the cleaned offset has changed. */

@@ -1,6 +1,9 @@
 import type { FetchRequestForgottenTopic, FetchRequestTopic } from '#protocol'
 import { ErrorCode } from '#protocol'
 import { keyOfPartition } from '../../../base/partition-key.ts'
+import type { FetchTimes } from '../leader/follower-state.ts'
+import type { FollowerIdentity } from '../replication.ts'
+import type { SessionFetch } from './fetch-options.ts'
 import type { PartitionFetched } from './fetch-response-builder.ts'
 import { PartitionFetch } from './partition-fetch.ts'
 
@@ -41,9 +44,21 @@ export interface FetchSessionKind {
   readonly privileged: boolean
 }
 
+/** What a look at a partition depends on, apart from the partition and the client's position. */
+export interface FetchTerms {
+  readonly isolationLevel: number
+  readonly rackId: string
+  readonly follower: FollowerIdentity | undefined
+  /** The caller's permissions, which are another object after any change. */
+  readonly access: object | undefined
+  /** True if this broker may have lost its leaderships without an event. */
+  readonly isInDoubt: boolean
+}
+
 /**
  * The partitions that one client has asked for, so that it need only name what changes (KIP-227).
- * They are read in order, and those that returned records move to the end, so that none starves.
+ * A fetch looks only at the active ones; see `docs/internals/fetch-sessions.md`. They are read in
+ * order, and those that returned records move to the end, so that none starves.
  */
 export class FetchSession {
   readonly id: number
@@ -55,27 +70,36 @@ export class FetchSession {
   lastUsedMs: number
   /** Epoch that the next request must carry. */
   epoch = 1
+  fetch: SessionFetch | undefined = undefined
+  #terms: FetchTerms
+  readonly #times: FetchTimes
   readonly #targets = new Map<string, PartitionFetch>()
+  readonly #active = new Set<PartitionFetch>()
 
   constructor(
     id: number,
     { byId, privileged }: FetchSessionKind,
     targets: readonly PartitionFetch[],
-    nowMs: number,
+    terms: FetchTerms,
+    times: { readonly askedMs: number; readonly nowMs: number },
   ) {
     this.id = id
     this.byId = byId
     this.privileged = privileged
-    this.createdMs = nowMs
-    this.lastUsedMs = nowMs
+    this.createdMs = times.nowMs
+    this.lastUsedMs = times.nowMs
+    this.#terms = terms
+    this.#times = { fetchedMs: times.askedMs, fetchedBeforeMs: Number.NEGATIVE_INFINITY }
     for (const target of targets)
       this.#targets.set(keyOfPartition(target.topic, target.index), target)
+    for (const target of this.#targets.values()) this.#active.add(target)
   }
 
   get size(): number {
     return this.#targets.size
   }
 
+  /** All partitions of the session, also the idle ones. */
   get targets(): PartitionFetch[] {
     return [...this.#targets.values()]
   }
@@ -92,24 +116,81 @@ export class FetchSession {
     topics: readonly FetchRequestTopic[],
     forgotten: readonly FetchRequestForgottenTopic[],
   ): number {
+    this.#endFetch()
     const before = this.#targets.size
     for (const topic of topics) {
       const name = this.byId ? topic.topicId : topic.topic
       for (const position of topic.partitions) {
         const key = keyOfPartition(name, position.partition)
-        const target = this.#targets.get(key)
+        let target = this.#targets.get(key)
         if (target === undefined) {
-          this.#targets.set(key, new PartitionFetch(name, this.byId, position))
-        } else {
-          target.update(position)
-        }
+          target = new PartitionFetch(name, this.byId, position)
+          this.#targets.set(key, target)
+        } else target.update(position)
+        this.activate(target)
       }
     }
     for (const topic of forgotten) {
       const name = this.byId ? topic.topicId : topic.topic
-      for (const index of topic.partitions) this.#targets.delete(keyOfPartition(name, index))
+      for (const index of topic.partitions) {
+        const key = keyOfPartition(name, index)
+        const target = this.#targets.get(key)
+        if (target === undefined) continue
+        endIdle(target)
+        this.#active.delete(target)
+        this.#targets.delete(key)
+      }
     }
     return this.#targets.size - before
+  }
+
+  /** A session has one request at a time. If its client sends another, it has given up the last. */
+  #endFetch(): void {
+    const { fetch } = this
+    this.fetch = undefined
+    fetch?.expire()
+  }
+
+  /** Must follow `update`. Returns the partitions that the request has to look at. */
+  begin(terms: FetchTerms, nowMs: number): PartitionFetch[] {
+    if (terms.isInDoubt || differ(terms, this.#terms)) {
+      for (const target of this.#targets.values()) this.activate(target)
+    }
+    this.#terms = terms
+    this.#times.fetchedBeforeMs = this.#times.fetchedMs
+    this.#times.fetchedMs = nowMs
+    for (const target of this.#active) this.#idleIfQuiet(target)
+    return [...this.#active]
+  }
+
+  #idleIfQuiet(target: PartitionFetch): void {
+    const { partition } = target
+    if (partition === undefined || target.quietAtCount !== partition.changes.count) return
+    const { follower } = this.#terms
+    if (follower !== undefined) {
+      if (!target.isVerified) return
+      target.idleFollower = partition.leaderState.remote?.findComplete(follower, target)
+      if (target.idleFollower === undefined) return
+      target.idleFollower.beginIdle(target, this.#times)
+    }
+    this.#active.delete(target)
+    target.idleIn = this
+    partition.changes.add(target)
+  }
+
+  activate(target: PartitionFetch): void {
+    const wasIdle = target.idleIn !== undefined
+    endIdle(target)
+    target.quietAtCount = -1
+    this.#active.add(target)
+    if (wasIdle) this.fetch?.add(target)
+  }
+
+  /** Called when the session is removed, so that no partition refers to it any more. */
+  close(): void {
+    // A waiting fetch would not hear of its idle partitions.
+    this.#endFetch()
+    for (const target of this.#targets.values()) endIdle(target)
   }
 
   /** Records what the response tells the client. */
@@ -127,13 +208,8 @@ export class FetchSession {
       target.sentHighWatermark = errorCode === ErrorCode.NONE ? highWatermark : -1
       target.sentLogStartOffset = logStartOffset
       target.sentCleanedOffset = cleanedOffset
-      if (records.length === 0) continue
-      const key = keyOfPartition(target.topic, target.index)
-      // A later request of the session has forgotten or replaced the partition while this one was
-      // waiting.
-      if (this.#targets.get(key) !== target) continue
-      this.#targets.delete(key)
-      this.#targets.set(key, target)
+      // A later request of the session may have forgotten the partition while this one was waiting.
+      if (records.length > 0 && this.#active.delete(target)) this.#active.add(target)
     }
   }
 
@@ -143,3 +219,21 @@ export class FetchSession {
 }
 
 const MAX_EPOCH = 2_147_483_647
+
+function endIdle(target: PartitionFetch): void {
+  if (target.idleIn === undefined) return
+  target.idleIn = undefined
+  target.partition?.changes.delete(target)
+  target.idleFollower?.endIdle()
+  target.idleFollower = undefined
+}
+
+function differ(one: FetchTerms, other: FetchTerms): boolean {
+  return (
+    one.isolationLevel !== other.isolationLevel ||
+    one.rackId !== other.rackId ||
+    one.access !== other.access ||
+    one.follower?.brokerId !== other.follower?.brokerId ||
+    one.follower?.brokerEpoch !== other.follower?.brokerEpoch
+  )
+}

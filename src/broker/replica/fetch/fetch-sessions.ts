@@ -3,20 +3,24 @@ import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Clock, Random } from '../../../env/env.ts'
 import { MAX_TOPIC_NAME_LENGTH } from '../../metadata/topic-name.ts'
 import type { PartitionFetched } from './fetch-response-builder.ts'
-import { FetchSession, type FetchSessionKind, targetsOf } from './fetch-session.ts'
+import { FetchSession, type FetchSessionKind, type FetchTerms, targetsOf } from './fetch-session.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 
 /** How to answer a request, according to its session fields. */
 export interface FetchContext {
-  readonly targets: readonly PartitionFetch[]
-  /** True if the response names only the partitions that have records or have changed. */
-  readonly incremental: boolean
+  /** The partitions to look at. In a session these are only the active ones. */
+  readonly targets: PartitionFetch[]
+  /** Set if the response names only the partitions that have records or have changed. */
+  readonly session?: FetchSession
   /** Records the response in the session. Returns the session id to send, 0 for none. */
   responded(fetched: readonly PartitionFetched[]): number
   /** The session id for a response that is sent without the fetched records, as when throttled. */
   readonly postponed: number
 }
 
+type Asker = Pick<FetchTerms, 'follower' | 'access' | 'isInDoubt'>
+
+const CONSUMER: Asker = { follower: undefined, access: undefined, isInDoubt: false }
 const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
 const IDLE_MS = 120_000
@@ -66,23 +70,29 @@ export class FetchSessions {
   }
 
   /** Returns how to answer the request, or an error code that is the whole response. */
-  open(request: FetchRequest, byId: boolean, privileged = false): FetchContext | ErrorCode {
-    const { sessionId, sessionEpoch } = request
+  open(request: FetchRequest, byId: boolean, asker: Asker = CONSUMER): FetchContext | ErrorCode {
+    const { sessionId, sessionEpoch, isolationLevel, rackId } = request
+    const terms = { isolationLevel, rackId, ...asker }
     if (sessionEpoch !== INITIAL_EPOCH && sessionEpoch !== FINAL_EPOCH) {
-      return this.#continueSession(request, byId)
+      return this.#continueSession(request, byId, terms)
     }
     this.#close(this.#sessions.get(sessionId))
     const targets = targetsOf(request.topics, byId)
     if (sessionEpoch === FINAL_EPOCH || hasLongName(request)) return withoutSession(targets)
+    const kind = { byId, privileged: asker.follower !== undefined }
+    const askedMs = this.#clock.monotonicMs()
     return {
       targets,
-      incremental: false,
       postponed: 0,
-      responded: (fetched) => this.#create(targets, { byId, privileged }, fetched),
+      responded: (fetched) => this.#create(targets, kind, fetched, terms, askedMs),
     }
   }
 
-  #continueSession(request: FetchRequest, byId: boolean): FetchContext | ErrorCode {
+  #continueSession(
+    request: FetchRequest,
+    byId: boolean,
+    terms: FetchTerms,
+  ): FetchContext | ErrorCode {
     const session = this.#sessions.get(request.sessionId)
     if (session === undefined) return ErrorCode.FETCH_SESSION_ID_NOT_FOUND
     if (session.epoch !== request.sessionEpoch) return ErrorCode.INVALID_FETCH_SESSION_EPOCH
@@ -100,8 +110,8 @@ export class FetchSessions {
     session.advanceEpoch()
     this.#touch(session)
     return {
-      targets: session.targets,
-      incremental: true,
+      targets: session.begin(terms, session.lastUsedMs),
+      session,
       postponed: session.id,
       responded: (fetched) => {
         session.responded(fetched)
@@ -114,10 +124,13 @@ export class FetchSessions {
     targets: readonly PartitionFetch[],
     kind: FetchSessionKind,
     fetched: readonly PartitionFetched[],
+    terms: FetchTerms,
+    askedMs: number,
   ): number {
     while (this.#evictIdle(ABANDONED_MS));
     if (targets.length === 0 || !this.#makeRoom(targets.length, kind.privileged)) return 0
-    const session = new FetchSession(this.#newId(), kind, targets, this.#clock.monotonicMs())
+    const times = { askedMs, nowMs: this.#clock.monotonicMs() }
+    const session = new FetchSession(this.#newId(), kind, targets, terms, times)
     session.responded(fetched)
     this.#sessions.set(session.id, session)
     this.#targetCount += session.size
@@ -190,6 +203,7 @@ export class FetchSessions {
     if (session === undefined) return
     this.#sessions.delete(session.id)
     this.#targetCount -= session.size
+    session.close()
   }
 }
 
@@ -198,6 +212,6 @@ function hasLongName({ topics }: FetchRequest): boolean {
   return topics.some(({ topic }) => topic.length > MAX_TOPIC_NAME_LENGTH)
 }
 
-function withoutSession(targets: readonly PartitionFetch[]): FetchContext {
-  return { targets, incremental: false, postponed: 0, responded: () => 0 }
+function withoutSession(targets: PartitionFetch[]): FetchContext {
+  return { targets, postponed: 0, responded: () => 0 }
 }

@@ -3,6 +3,7 @@ import { coalescedMs } from '../../../env/coalescing.ts'
 import type { Timer } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import type { Partition } from '../partition.ts'
+import type { SessionFetch } from './fetch-options.ts'
 import { FetchResponseBuilder, type PartitionFetched } from './fetch-response-builder.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import { readableUpTo, readPartition, refusalOfFetch } from './read-partition.ts'
@@ -23,8 +24,8 @@ export interface FetchCaller {
 const HIGH_WATERMARK_DELAY_MS = 20
 /**
  * A consumer that keeps up with a busy topic fetches again at once, and each fetch looks at all its
- * partitions. With hundreds of them, that would take most of the event loop from the producers. So
- * its fetches begin at least this many times as far apart as a round of reading takes.
+ * active partitions. With hundreds of them, that would take most of the event loop from the
+ * producers. So its fetches begin at least this many times as far apart as a round of reading takes.
  */
 const SPACING_FACTOR = 20
 const MAX_SPACING_MS = 50
@@ -35,10 +36,10 @@ const MIN_SPACING_MS = 1
 
 /**
  * One Fetch request. It reads in rounds until it has `minBytes`, has something to report, or
- * `maxWaitMs` has passed. Between rounds it is parked on all its partitions, with a single timer.
+ * `maxWaitMs` has passed. Between rounds it is parked on its partitions, with a single timer.
  * It is answered once. It is its own response builder, so that a request costs one object.
  */
-export class Fetch extends FetchResponseBuilder {
+export class Fetch extends FetchResponseBuilder implements SessionFetch {
   #expired = false
   /** True once `maxWaitMs` has passed. A fetch without records may still wait for the bucket. */
   #isDue = this.options.maxWaitMs <= 0
@@ -53,8 +54,11 @@ export class Fetch extends FetchResponseBuilder {
 
   /** Runs the fetch, and returns its partitions, or undefined if the connection has closed. */
   run(caller: FetchCaller): PartitionFetched[] | Promise<PartitionFetched[] | undefined> {
+    const { session } = this.options
+    if (session !== undefined) session.fetch = this
     const reading = this.#firstRound(caller)
     if (reading === undefined && this.#isComplete()) {
+      this.#leaveSession()
       this.releaseMemory()
       const fetched = this.build()
       this.#sent(fetched)
@@ -66,6 +70,16 @@ export class Fetch extends FetchResponseBuilder {
       this.#forgetCaller = caller.onClose(() => this.#abandon())
       this.#goOnAfter(reading)
     })
+  }
+
+  add(target: PartitionFetch): void {
+    this.targets.push(target)
+    if (this.#parked) this.#waitOn(target)
+  }
+
+  #leaveSession(): void {
+    const { session } = this.options
+    if (session?.fetch === this) session.fetch = undefined
   }
 
   /** Begins to read, but not sooner than the caller's last fetch allows. */
@@ -159,11 +173,12 @@ export class Fetch extends FetchResponseBuilder {
       this.isWorthSending ||
       (this.#isDue &&
         (this.bytes > 0 || this.bucketWaitMs <= Math.max(this.options.maxWaitMs, 0))) ||
-      this.targets.length === 0
+      (this.targets.length === 0 && this.options.session === undefined)
     )
   }
 
   #finish(fetched: PartitionFetched[] | undefined): void {
+    this.#leaveSession()
     this.#timer?.cancel()
     this.#highWatermarkTimer?.cancel()
     this.#timer = undefined
@@ -178,6 +193,7 @@ export class Fetch extends FetchResponseBuilder {
   }
 
   #fail(error: unknown): void {
+    this.#leaveSession()
     this.#timer?.cancel()
     this.#highWatermarkTimer?.cancel()
     this.#forgetCaller?.()
@@ -199,20 +215,19 @@ export class Fetch extends FetchResponseBuilder {
       }
     }
     if (this.hasNewHighWatermark) this.#tellHighWatermarkSoon()
-    this.#parked = true
     this.#readyBytes = this.bytes
-    for (const target of this.targets) {
-      // A fetch session has one request at a time. If its client has sent another, it no longer
-      // waits for the older one.
-      if (target.waiter !== undefined) target.waiter.expire()
-      target.waiter = this
-      target.partition!.waiting.add(target)
-    }
+    for (const target of this.targets) this.#waitOn(target)
+    this.#parked = true
     const { maxWaitMs, follower } = this.options
     const waitMs = follower === undefined ? maxWaitMs : coalescedMs(this.clock, maxWaitMs)
     this.#timer ??= this.#isDue
       ? this.clock.after(this.bucketWaitMs - Math.max(maxWaitMs, 0), () => this.expire())
       : this.clock.after(waitMs, () => this.#becomeDue())
+  }
+
+  #waitOn(target: PartitionFetch): void {
+    target.waiter = this
+    target.partition!.waiting.add(target)
   }
 
   #becomeDue(): void {

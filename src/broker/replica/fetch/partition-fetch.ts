@@ -1,5 +1,7 @@
 import type { IdentifiedEpoch } from '../../log/checkpoints/epoch-ids.ts'
 import type { CompactionBounds } from '../../log/compaction-bounds.ts'
+import type { IdlePartition } from '../change-notifier.ts'
+import type { FollowerState } from '../leader/follower-state.ts'
 import { MAX_RECENT_EPOCHS } from '../leader/log-relation.ts'
 import type { Partition } from '../partition.ts'
 import type { FollowerIdentity } from '../replication.ts'
@@ -39,7 +41,7 @@ const NO_EPOCHS: readonly IdentifiedEpoch[] = []
  * fetch session, as long as the session. While the request is parked it is also the link in the
  * partition's list of waiting fetches.
  */
-export class PartitionFetch implements WaitingFetch {
+export class PartitionFetch implements WaitingFetch, IdlePartition {
   /** Name or id of the topic, depending on `byId`. */
   readonly topic: string
   readonly byId: boolean
@@ -85,6 +87,11 @@ export class PartitionFetch implements WaitingFetch {
    * The bucket reader's `changeCount` when the fetch began to wait for the bucket; otherwise -1.
    */
   bucketChangeCount = -1
+  /** The partition's count of changes at the last look, if that found nothing to send; else -1. */
+  quietAtCount = -1
+  /** While the partition is idle: its session, and the state of the follower whose session it is. */
+  idleIn: { activate(target: PartitionFetch): void } | undefined = undefined
+  idleFollower: FollowerState | undefined = undefined
   /** The parked fetch, and its neighbours in the partition's list. */
   waiter: FetchWaiter | undefined = undefined
   previous: WaitingFetch | undefined = undefined
@@ -95,6 +102,10 @@ export class PartitionFetch implements WaitingFetch {
     this.byId = byId
     this.index = position.partition
     this.update(position)
+  }
+
+  activate(): void {
+    this.idleIn?.activate(this)
   }
 
   hasNews(): boolean {
@@ -116,6 +127,7 @@ export class PartitionFetch implements WaitingFetch {
     this.fetchOffset = fetchOffset
     this.durableOffset = durableOffset >= 0 ? Math.min(durableOffset, fetchOffset) : fetchOffset
     this.isVerified = false
+    this.quietAtCount = -1
     this.maxBytes = Math.max(position.partitionMaxBytes, 0)
     if (position.currentLeaderEpoch !== this.currentLeaderEpoch) this.sentCleanedOffset = -1
     this.currentLeaderEpoch = position.currentLeaderEpoch

@@ -36,6 +36,7 @@ export function readPartition(
   fetch: FetchResponseBuilder,
   target: PartitionFetch,
 ): Promise<void> | undefined {
+  target.quietAtCount = -1
   const partition = lookUp(fetch, target)
   if (partition === undefined) {
     fetch.addError(target, fetch.directory.absence(target.topic, target.byId, target.index))
@@ -115,8 +116,6 @@ export function readableUpTo(
 
 function lookUp(fetch: FetchResponseBuilder, target: PartitionFetch): Partition | undefined {
   if (target.partition === undefined || target.partition.closed) {
-    // An older request of the session may still be parked on the closed partition.
-    target.waiter?.expire()
     target.partition = fetch.directory.find(target.topic, target.byId, target.index)
   }
   return target.partition
@@ -152,7 +151,8 @@ function readRecords(
     return undefined
   }
   if (!hasSome || isFull || fetch.hasEnoughBacklog || isHeldBack(fetch, partition)) {
-    fetch.addWithoutRecords(target, partition)
+    const hasNewBound = fetch.addWithoutRecords(target, partition)
+    if (!hasSome && !hasNewBound && !target.isHeldUp) target.quietAtCount = partition.changes.count
     return undefined
   }
   const turn = fetch.turnFor(target)

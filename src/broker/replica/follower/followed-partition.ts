@@ -1,6 +1,7 @@
 import type { FetchRequestPartitionDraft } from '#protocol'
 import { type EpochId, type IdentifiedEpoch, idsDiffer } from '../../log/checkpoints/epoch-ids.ts'
 import { CopyReason } from '../../log/compaction-bounds.ts'
+import type { IdlePartition } from '../change-notifier.ts'
 import { MAX_RECENT_EPOCHS } from '../leader/log-relation.ts'
 import type { Partition } from '../partition.ts'
 
@@ -23,7 +24,7 @@ interface Position {
 }
 
 /** A partition that this broker follows, in one leader epoch. */
-export class FollowedPartition {
+export class FollowedPartition implements IdlePartition {
   readonly partition: Partition
   readonly leaderEpoch: number
   /** The monotonic time before which the partition is not fetched. */
@@ -43,10 +44,38 @@ export class FollowedPartition {
   /** The monotonic times of the appends that are not durable yet, oldest first. */
   readonly #unsyncedMs: number[] = []
   #hasAdoptedIds = false
+  /** The partitions of the fetcher that the next request looks at. */
+  readonly #active: Set<FollowedPartition>
 
-  constructor(partition: Partition) {
+  constructor(partition: Partition, active: Set<FollowedPartition>) {
     this.partition = partition
     this.leaderEpoch = partition.leaderEpoch
+    this.#active = active.add(this)
+  }
+
+  activate(): void {
+    this.partition.changes.delete(this)
+    this.#active.add(this)
+  }
+
+  /**
+   * Leaves the partition alone until its replica changes or a response names it, if there is nothing
+   * to tell or to wait for. It must be due, and in a session. Returns true if it is idle now.
+   */
+  idleIfQuiet(): boolean {
+    const { log, isDurable, changing, changes } = this.partition
+    const isComplete = isDurable && log.logEndOffset >= this.#leaderHighWatermark
+    if (!isComplete || changing !== undefined || this.#lackedRoom || this.isNews) return false
+    if (this.isToldLost) return false
+    this.#active.delete(this)
+    changes.add(this)
+    return true
+  }
+
+  /** Called when the fetcher no longer follows the partition in this epoch. */
+  end(): void {
+    this.partition.changes.delete(this)
+    this.#active.delete(this)
   }
 
   /** True while the partition is followed in this epoch. */

@@ -26,7 +26,7 @@ const FIRST_RETRY_MS = 20
 /** For this long after a partition is added, fetches wait only briefly, since more may follow. */
 const GATHERING_MS = 500
 const BRIEF_WAIT_MS = 50
-/** A brief wait grows by this per partition, since the leader checks each one in every fetch. */
+/** A brief wait grows by this per active partition, since the leader looks at each in every fetch. */
 const BRIEF_WAIT_MS_PER_PARTITION = 0.05
 /** The longest single wait for the replication throttle, whose rate may be raised meanwhile. */
 const MAX_THROTTLE_MS = 1_000
@@ -44,7 +44,9 @@ const MAX_THROTTLE_MS = 1_000
 export class FollowerFetcher {
   readonly #options: FollowerFetcherOptions
   readonly #followed = new Map<string, FollowedPartition>()
-  readonly #session = new FollowerSession(this.#followed)
+  /** The followed partitions that are not idle; see `docs/internals/fetch-sessions.md`. */
+  readonly #active = new Set<FollowedPartition>()
+  readonly #session = new FollowerSession(this.#followed, this.#active)
   readonly #fetched: FetchedPartitions
   readonly #syncs: FollowerSyncs
   #retryMs = FIRST_RETRY_MS
@@ -94,7 +96,8 @@ export class FollowerFetcher {
     const key = keyOfPartition(partition.topicId, partition.index)
     const before = this.#followed.get(key)
     if (before?.partition === partition && before.isCurrent) return
-    const followed = new FollowedPartition(partition)
+    before?.end()
+    const followed = new FollowedPartition(partition, this.#active)
     // The session keeps the partition, with another offset and epoch.
     this.#followed.set(key, followed)
     this.#lastCameMs = this.#options.clock.monotonicMs()
@@ -106,13 +109,19 @@ export class FollowerFetcher {
   unfollow(partition: Partition): void {
     const key = keyOfPartition(partition.topicId, partition.index)
     const followed = this.#followed.get(key)
-    if (followed?.partition !== partition) return
-    this.#followed.delete(key)
+    if (followed?.partition === partition) this.#remove(followed)
+  }
+
+  #remove(followed: FollowedPartition): void {
+    const { topicId, index } = followed.partition
+    this.#followed.delete(keyOfPartition(topicId, index))
+    followed.end()
     this.#session.forget(followed)
   }
 
   stop(): void {
     this.#stopped = true
+    for (const followed of this.#followed.values()) followed.end()
     this.#followed.clear()
     this.#options.leader.close()
     this.#fetched.stop()
@@ -135,7 +144,7 @@ export class FollowerFetcher {
       this.#waitsBriefly = true
       return this.#session.isRefused ? BRIEF_WAIT_MS : 0
     }
-    const briefMs = Math.max(BRIEF_WAIT_MS, this.#followed.size * BRIEF_WAIT_MS_PER_PARTITION)
+    const briefMs = Math.max(BRIEF_WAIT_MS, this.#active.size * BRIEF_WAIT_MS_PER_PARTITION)
     const isGathering = clock.monotonicMs() - this.#lastCameMs < GATHERING_MS
     const longestMs = Math.min(fetchWaitMs(), msToNext)
     this.#waitsBriefly = isGathering || longestMs <= briefMs
@@ -149,7 +158,8 @@ export class FollowerFetcher {
       const nowMs = this.#options.clock.monotonicMs()
       const due = this.#due(nowMs)
       const msToNext = this.#msToNext(nowMs)
-      if (due.length === 0) await this.#pause(msToNext)
+      const hasIdle = this.#active.size < this.#followed.size
+      if (due.length === 0 && !hasIdle) await this.#pause(msToNext)
       else await this.#fetch(this.#request(due, msToNext))
     }
     this.#running = false
@@ -159,11 +169,10 @@ export class FollowerFetcher {
     const { config, throttle } = this.#options
     const laggingSinceMs = nowMs - config.get('replica.lag.time.max.ms')
     const due: FollowedPartition[] = []
-    for (const [key, followed] of this.#followed) {
+    for (const followed of this.#active) {
       const { partition } = followed
       if (!followed.isCurrent) {
-        this.#followed.delete(key)
-        this.#session.forget(followed)
+        this.#remove(followed)
         continue
       }
       if (!followed.isLost && followed.isBusy(nowMs, this.#session.mayFetchAhead)) {
@@ -173,15 +182,15 @@ export class FollowerFetcher {
         const waitMs = Math.min(throttle.waitMs(partition), MAX_THROTTLE_MS)
         if (waitMs > 0) followed.resumeMs = Math.max(followed.resumeMs, nowMs + waitMs)
       }
-      if (followed.resumeMs <= nowMs) due.push(followed)
-      else this.#session.forget(followed)
+      if (followed.resumeMs > nowMs) this.#session.forget(followed)
+      else if (this.#session.isFull || !followed.idleIfQuiet()) due.push(followed)
     }
     return due
   }
 
   #msToNext(nowMs: number): number {
     let resumeMs = Number.POSITIVE_INFINITY
-    for (const followed of this.#followed.values()) {
+    for (const followed of this.#active) {
       if (followed.resumeMs > nowMs) resumeMs = Math.min(resumeMs, followed.resumeMs)
     }
     return resumeMs - nowMs
@@ -298,6 +307,7 @@ export class FollowerFetcher {
         const followed = this.#followed.get(key)
         // Skip answers to requests from before this partition's role changed.
         if (followed === undefined || followed.told === undefined || !followed.isCurrent) continue
+        followed.activate()
         if (followed.isLost) {
           // Once the leader knows that this log has failed, it removes the replica from the ISR, so
           // that the replica neither delays commits nor gets elected.

@@ -15,7 +15,8 @@ const MAX_PARTITIONS_BEFORE_REPORT = 500
 
 /** A follower's side of its incremental fetch session with one leader (KIP-227). */
 export class FollowerSession {
-  readonly #followed: Map<string, FollowedPartition>
+  readonly #followed: ReadonlyMap<string, FollowedPartition>
+  readonly #active: Set<FollowedPartition>
   /** The partitions that are still in the leader's session, but are not fetched any more. */
   #forgotten: FollowedPartition[] = []
   #sessionId = NO_SESSION
@@ -28,8 +29,9 @@ export class FollowerSession {
    */
   mayFetchAhead = false
 
-  constructor(followed: Map<string, FollowedPartition>) {
+  constructor(followed: ReadonlyMap<string, FollowedPartition>, active: Set<FollowedPartition>) {
     this.#followed = followed
+    this.#active = active
   }
 
   /** True if the next request begins a session. */
@@ -80,9 +82,8 @@ export class FollowerSession {
    */
   #putLast(told: readonly FollowedPartition[]): void {
     for (const followed of told) {
-      const key = keyOfPartition(followed.partition.topicId, followed.partition.index)
-      this.#followed.delete(key)
-      this.#followed.set(key, followed)
+      this.#active.delete(followed)
+      this.#active.add(followed)
     }
   }
 
@@ -109,8 +110,13 @@ export class FollowerSession {
     this.mayFetchAhead = takesDurableOffsets && sessionId !== NO_SESSION
     this.#sessionId = sessionId
     this.isRefused = sessionId === NO_SESSION
-    if (sessionId === NO_SESSION) this.#sessionEpoch = INITIAL_EPOCH
+    if (sessionId === NO_SESSION) this.#beginAgain()
     else this.#sessionEpoch = this.#sessionEpoch === MAX_EPOCH ? 1 : this.#sessionEpoch + 1
+  }
+
+  #beginAgain(): void {
+    this.#sessionEpoch = INITIAL_EPOCH
+    for (const followed of this.#followed.values()) followed.activate()
   }
 
   /**
@@ -119,7 +125,7 @@ export class FollowerSession {
    */
   reset(): void {
     this.mayFetchAhead = false
-    this.#sessionEpoch = INITIAL_EPOCH
+    this.#beginAgain()
     this.#forgotten = []
     for (const followed of this.#followed.values()) followed.told = undefined
   }

@@ -1,3 +1,11 @@
+import type { IdlePartition } from '../change-notifier.ts'
+
+/** When the last two requests of a fetch session arrived. */
+export interface FetchTimes {
+  fetchedMs: number
+  fetchedBeforeMs: number
+}
+
 /** What a fetch says about the log of a follower. */
 export interface FollowerOffsets {
   readonly logStartOffset: number
@@ -19,18 +27,42 @@ export class FollowerState {
   brokerEpoch = -1
   /** True if the last two fetches had the same offset, although the leader had more records. */
   isStuck = false
-  fetchedMs = Number.NEGATIVE_INFINITY
+  #fetchedMs = Number.NEGATIVE_INFINITY
   /** When the follower last had the whole log. */
   #caughtUpMs: number
   /** Time of the fetch before the last one. */
   #fetchedBeforeMs = Number.NEGATIVE_INFINITY
   /** End of the leader's log at the last fetch. */
   #leaderEndThen = Number.POSITIVE_INFINITY
+  /** While the partition is idle in the follower's session, each request there counts as a fetch. */
+  #idle: IdlePartition | undefined
+  #sessionTimes: Readonly<FetchTimes> | undefined
 
   /** A replica in the ISR counts as caught up at `nowMs`. */
   constructor(brokerId: number, inSync: boolean, nowMs: number) {
     this.brokerId = brokerId
     this.#caughtUpMs = inSync ? nowMs : Number.NEGATIVE_INFINITY
+  }
+
+  get fetchedMs(): number {
+    return this.#sessionTimes?.fetchedMs ?? this.#fetchedMs
+  }
+
+  /** Takes the times from a session, in which the partition is idle with the whole log. */
+  beginIdle(idle: IdlePartition, times: Readonly<FetchTimes>): void {
+    this.#idle?.activate()
+    this.#idle = idle
+    this.#sessionTimes = times
+  }
+
+  endIdle(): void {
+    const times = this.#sessionTimes
+    if (times === undefined) return
+    this.#fetchedMs = times.fetchedMs
+    this.#fetchedBeforeMs = times.fetchedBeforeMs
+    this.#caughtUpMs = Math.max(this.#caughtUpMs, times.fetchedMs)
+    this.#idle = undefined
+    this.#sessionTimes = undefined
   }
 
   /**
@@ -43,6 +75,8 @@ export class FollowerState {
     leaderEndOffset: number,
     nowMs: number,
   ): void {
+    // A fetch from outside the session may be stale, so the session must say its offsets again.
+    this.#idle?.activate()
     if (fetchOffset >= leaderEndOffset) this.#caughtUpMs = nowMs
     else if (fetchOffset >= this.#leaderEndThen) {
       this.#caughtUpMs = Math.max(this.#caughtUpMs, this.fetchedMs)
@@ -52,11 +86,12 @@ export class FollowerState {
     this.durableOffset = durableOffset
     this.#leaderEndThen = leaderEndOffset
     this.#fetchedBeforeMs = this.fetchedMs
-    this.fetchedMs = nowMs
+    this.#fetchedMs = nowMs
   }
 
   /** Records a fetch that was refused because the logs differ. It acknowledges nothing. */
   heldBack(brokerEpoch: number): void {
+    this.#idle?.activate()
     this.brokerEpoch = brokerEpoch
     this.durableOffset = -1
   }
@@ -83,10 +118,11 @@ export class FollowerState {
    * the fetch before.
    */
   hasFollowedSince(ms: number): boolean {
-    return this.#fetchedBeforeMs >= ms
+    return (this.#sessionTimes?.fetchedBeforeMs ?? this.#fetchedBeforeMs) >= ms
   }
 
   isCaughtUp(leaderEndOffset: number, nowMs: number, lagTimeMaxMs: number): boolean {
-    return this.durableOffset >= leaderEndOffset || nowMs - this.#caughtUpMs <= lagTimeMaxMs
+    if (this.durableOffset >= leaderEndOffset) return true
+    return nowMs - (this.#sessionTimes?.fetchedMs ?? this.#caughtUpMs) <= lagTimeMaxMs
   }
 }

@@ -160,7 +160,11 @@ export class LeaderState {
     const follower = this.#comparison && this.remote?.find(brokerId)
     if (follower === undefined) return false
     const isHeld = this.#comparison?.report(brokerId, fetched) ?? false
-    if (isHeld) follower.heldBack(brokerEpoch)
+    if (isHeld) {
+      follower.heldBack(brokerEpoch)
+      // The comparison may have begun again, and consumers are refused then.
+      this.#partition.changes.changed()
+    }
     this.compare()
     return isHeld
   }
@@ -229,7 +233,9 @@ export class LeaderState {
 
   cleanedBy({ brokerId }: FollowerIdentity, offset: number): void {
     const follower = this.remote?.find(brokerId)
-    if (follower !== undefined) follower.cleanedOffset = offset
+    if (follower === undefined || follower.cleanedOffset === offset) return
+    follower.cleanedOffset = offset
+    this.#partition.changes.changed()
   }
 
   /** The offset below which all replicas have compacted their logs. */

@@ -7,6 +7,7 @@ import {
   RECOVERED,
   RECOVERING,
 } from '../../metadata/partition-alteration.ts'
+import type { ChangeNotifier } from '../change-notifier.ts'
 import type { FollowerIdentity, Replication } from '../replication.ts'
 import { type FollowerOffsets, FollowerState } from './follower-state.ts'
 
@@ -21,6 +22,7 @@ export interface LeaderPartition {
   readonly leaderEpochStartOffset: number
   readonly hasEnoughInSync: boolean
   readonly isComparing: boolean
+  readonly changes: ChangeNotifier
   inSyncChanged(): void
 }
 
@@ -231,6 +233,24 @@ export class RemoteReplicas {
     this.#reviewMembership(follower, nowMs)
   }
 
+  /**
+   * Returns the follower if further fetches at these offsets would only renew its times: it is in
+   * the ISR, and has the whole log, which is committed.
+   */
+  findComplete(identity: FollowerIdentity, offsets: FollowerOffsets): FollowerState | undefined {
+    const { highWatermark, log, isComparing } = this.#partition
+    const follower = this.find(identity.brokerId)
+    const isComplete =
+      follower?.brokerEpoch === identity.brokerEpoch &&
+      this.#committed.includes(identity.brokerId) &&
+      !isComparing &&
+      highWatermark === log.logEndOffset &&
+      follower.durableOffset === highWatermark &&
+      follower.fetchOffset === offsets.fetchOffset &&
+      follower.logStartOffset === offsets.logStartOffset
+    return isComplete ? follower : undefined
+  }
+
   /** Records that a follower has synced more of what it had at its last fetch. */
   synced({ brokerId, brokerEpoch }: FollowerIdentity, durableOffset: number): void {
     const follower = this.find(brokerId)
@@ -398,6 +418,7 @@ export class RemoteReplicas {
       // The change was made, and has completed a reassignment, for instance. The metadata will
       // follow.
       this.hasYielded = altered.leaderId !== brokerId
+      this.#partition.changes.changed()
       const fields = { leaderId: altered.leaderId }
       if (this.#partition.isComparing) return
       events.add('info', this.#partition, fields, 'an ISR change has led to a new leader')

@@ -57,6 +57,8 @@ function sessions(slots = 1000) {
   return { clock, sessions: new FetchSessions(config, clock, random) }
 }
 
+const BROKER = { follower: { brokerId: 2, brokerEpoch: 1 }, access: undefined, isInDoubt: false }
+
 function opened(context: FetchContext | ErrorCode): FetchContext {
   if (typeof context === 'number') throw new Error(`refused with ${context}`)
   return context
@@ -99,7 +101,7 @@ describe('fetch sessions (KIP-227)', () => {
   it('id 0 and epoch 0: a full request creates a session when it is answered', () => {
     const { sessions: cache } = sessions()
     const context = opened(cache.open(request(0, 0, { topics: [topic('a', 0, 1)] }), false))
-    expect(context.incremental).toBe(false)
+    expect(context.session).toBeUndefined()
     expect(cache.count).toBe(0)
     expect(context.responded([])).toBeGreaterThan(0)
     expect(cache.count).toBe(1)
@@ -126,7 +128,7 @@ describe('fetch sessions (KIP-227)', () => {
         false,
       ),
     )
-    expect(context.incremental).toBe(true)
+    expect(context.session?.id).toBe(id)
     expect(named(context)).toEqual(['a-0', 'a-1', 'b-0'])
     expect(context.targets[1]!.fetchOffset).toBe(77)
     expect(context.responded([])).toBe(id)
@@ -158,7 +160,10 @@ describe('fetch sessions (KIP-227)', () => {
     const { sessions: cache } = sessions()
     const id = begin(cache, topic('a', 0))
     for (const epoch of [1, 2, 3]) opened(cache.open(request(id, epoch), false))
-    const session = new FetchSession(1, { byId: false, privileged: false }, [], 0)
+    const session = new FetchSession(1, { byId: false, privileged: false }, [], BROKER, {
+      askedMs: 0,
+      nowMs: 0,
+    })
     session.epoch = 2_147_483_646
     session.advanceEpoch()
     expect(session.epoch).toBe(2_147_483_647)
@@ -295,11 +300,11 @@ describe('fetch sessions (KIP-227)', () => {
       const small = begin(cache, topic('a', 0))
       const [first, second] = [begin(cache, many('b', 90_000)), begin(cache, many('c', 100_000))]
       const fields = { topics: [many('d', 20_000)] }
-      const broker = opened(cache.open(request(0, 0, fields), false, true)).responded([])
+      const broker = opened(cache.open(request(0, 0, fields), false, BROKER)).responded([])
       expect(broker).toBeGreaterThan(0)
       expect(cache.open(request(second, 1), false)).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
       opened(cache.open(request(first, 1), false))
-      opened(cache.open(request(broker, 1, { topics: [many('e', 100_000)] }), false, true))
+      opened(cache.open(request(broker, 1, { topics: [many('e', 100_000)] }), false, BROKER))
       expect(cache.open(request(first, 2), false)).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
       opened(cache.open(request(small, 1), false))
       expect(cache.targetCount).toBe(120_001)
