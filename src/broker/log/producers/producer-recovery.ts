@@ -1,11 +1,18 @@
+import { storeIfRoom } from '../checkpoints/store-later.ts'
 import type { LogContext } from '../log-context.ts'
 import type { LogHints } from '../recovery/recovery-options.ts'
 import type { DamagedOffsets } from '../scrub/damaged-offsets.ts'
 import type { Segment } from '../segments/segment.ts'
-import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
+import {
+  canReplayFrom,
+  type ProducersAt,
+  rebuildLastIndex,
+  replayProducers,
+} from './producer-replay.ts'
 import { decodeProducers } from './producer-snapshot.ts'
 import type { ProducerState } from './producer-state.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'
+import { TransactionIndex } from './transaction-index.ts'
 
 export interface CheckedLog {
   readonly context: LogContext
@@ -19,6 +26,8 @@ export interface CheckedLog {
   /** Base offset of the first segment that had to be checked, or infinity. */
   readonly checkedFrom: number
   readonly logEndOffset: number
+  /** True if the segments are those that the checkpointed summary describes. */
+  readonly isAsSummed: boolean
 }
 
 /**
@@ -28,6 +37,7 @@ export interface CheckedLog {
  */
 export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
   const { context, hints, segments, snapshots, damaged, checkedFrom, logEndOffset } = log
+  await rebuildOutdatedIndexes(log)
   const atStop = producersAtStop(log)
   if (atStop !== undefined) return atStop
   // Batches that are damaged or given up are not replayed across, or markers would be missed.
@@ -58,6 +68,25 @@ export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
   const complete = await replay(newest)
   complete.takeEndedOf(producers)
   return complete
+}
+
+/**
+ * Rebuilds the transaction indexes that a compaction may have replaced after the last checkpoint. A
+ * crash leaves their checksums outdated, which is no damage, but nothing vouches for these files.
+ */
+async function rebuildOutdatedIndexes(log: CheckedLog): Promise<void> {
+  const { context, hints, segments, snapshots, damaged, checkedFrom, isAsSummed } = log
+  if (isAsSummed || hints.clean || hints.summary?.segments === undefined || !damaged.isEmpty) return
+  const { env } = context
+  for (const [index, segment] of segments.entries()) {
+    const { baseOffset, directory } = segment
+    if (baseOffset >= checkedFrom || segment.loadTransactionIndex(env.disk) !== undefined) continue
+    // No compaction leaves a malformed file. That is reported when it is read.
+    if (!TransactionIndex.load(env.disk.readWhole(segment.path('.txnindex')), baseOffset)) continue
+    await rebuildLastIndex(segments.slice(0, index + 1), snapshots, context)
+    await storeIfRoom(env, directory, () => segment.flushIndexes(env.disk, true))
+    env.logger.info({ segment: segment.path('.log') }, 'an outdated transaction index was rebuilt')
+  }
 }
 
 /** Returns the producers as a clean stop has left them, if the files that it did not sync are whole. */

@@ -3,6 +3,7 @@ import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segments/segment.ts'
 import { forEachBatchOf } from '../segments/segment-batches.ts'
 import { ProducerState } from './producer-state.ts'
+import type { SnapshotFiles } from './snapshot-files.ts'
 import { TransactionIndex } from './transaction-index.ts'
 
 /** The producer state after all batches below `offset`. */
@@ -19,6 +20,22 @@ export function canReplayFrom(segments: readonly Segment[], offset: number, disk
   const segment = segments.findLast(({ baseOffset }) => baseOffset <= offset)
   if (segment === undefined || segment.baseOffset === offset) return true
   return segment.loadTransactionIndex(disk) !== undefined
+}
+
+/**
+ * Rebuilds the transaction index of the last of these segments, in memory. The replay starts at the
+ * snapshot of its base offset, or else at the first segment. Valid indexes of earlier segments are
+ * kept: after a compaction, a replay gives other entries than their files have.
+ */
+export async function rebuildLastIndex(
+  segments: readonly Segment[],
+  snapshots: SnapshotFiles,
+  context: LogContext,
+): Promise<void> {
+  const baseOffset = segments.at(-1)?.baseOffset ?? 0
+  const [start] = snapshots.upTo(baseOffset)
+  const usable = start?.offset === baseOffset ? start : undefined
+  await replayProducers(segments, usable, context, baseOffset)
 }
 
 /**

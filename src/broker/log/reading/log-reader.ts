@@ -6,7 +6,7 @@ import { lastOffsetOf, recordCountOf, sizeOf } from '../../../records/batch.ts'
 import { isRetriable, storageError } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import type { LogState } from '../log-state.ts'
-import { replayProducers } from '../producers/producer-replay.ts'
+import { rebuildLastIndex } from '../producers/producer-replay.ts'
 import type { EndedTransaction } from '../producers/producer-state.ts'
 import type { AbortedTransaction, TransactionIndex } from '../producers/transaction-index.ts'
 import type { DamagedOffsets, OffsetRange } from '../scrub/damaged-offsets.ts'
@@ -320,11 +320,7 @@ export class LogReader {
     const segments = this.#segments.toArray()
     const replayed = segments.slice(0, segments.indexOf(segment) + 1)
     try {
-      // The replay starts at the snapshot of the segment's base offset, or else at the first
-      // segment.
-      const [start] = this.#files.snapshots.upTo(segment.baseOffset)
-      const usable = start?.offset === segment.baseOffset ? start : undefined
-      await replayProducers(replayed, usable, this.#context)
+      await rebuildLastIndex(replayed, this.#files.snapshots, this.#context)
       await this.#files.storeIndexes(segment)
     } catch (error) {
       // An error is ignored if retention has removed files of these segments in the meantime.

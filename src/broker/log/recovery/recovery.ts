@@ -96,7 +96,7 @@ class Recovery {
       this.#epochs.truncateFromEnd(this.#damaged.isEmpty ? 0 : this.#endOffset)
       await this.#settleOrphans()
       if (!this.#damaged.isEmpty) this.#report()
-      return this.#result(logStartOffset, this.#endOffset)
+      return this.#result(logStartOffset, this.#endOffset, true)
     }
     const isAsSummed = summary?.segments === segmentsChecksum(this.#segments, hints)
     const clean = hints.clean && (await this.#active.hold(() => this.#readTail()))
@@ -108,7 +108,7 @@ class Recovery {
     await this.#completeEpochs(logStartOffset, logEndOffset)
     this.#damaged.clip(logStartOffset, logEndOffset)
     if (!clean || !this.#damaged.isEmpty) this.#report()
-    return this.#result(logStartOffset, logEndOffset)
+    return this.#result(logStartOffset, logEndOffset, isAsSummed)
   }
 
   /**
@@ -181,7 +181,11 @@ class Recovery {
     }
   }
 
-  async #result(logStartOffset: number, logEndOffset: number): Promise<RecoveredLog> {
+  async #result(
+    logStartOffset: number,
+    logEndOffset: number,
+    isAsSummed: boolean,
+  ): Promise<RecoveredLog> {
     this.#expectAborts()
     const producers = await loadProducers({
       ...this.#options,
@@ -192,6 +196,7 @@ class Recovery {
       damaged: this.#damaged,
       checkedFrom: this.#checkedFrom,
       logEndOffset,
+      isAsSummed,
     })
     this.#addRemoteEpochs(logStartOffset)
     return {
