@@ -69,6 +69,14 @@ export class BackupUploads {
     return [...this.#ofLogs.values()].map(({ part }) => part)
   }
 
+  /** True if a transaction holds back a log that no other broker has led since this one. */
+  get hasOpenTransaction(): boolean {
+    return this.logs.some(({ partition }) => {
+      const { lastStableOffset, highWatermark } = partition
+      return lastStableOffset < highWatermark && this.#epochOf(partition) !== undefined
+    })
+  }
+
   current(): Upload[] {
     const { clock, metadata } = this.#options
     if (!this.#isFirstBroker()) this.#ofMetadata = undefined

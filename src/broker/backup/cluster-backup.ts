@@ -93,7 +93,9 @@ export class ClusterBackup {
           this.#lastFailure = undefined
           await this.#round(uploads, true)
         }
-        return this.#lastFailure
+        return (
+          this.#lastFailure ?? (uploads.hasOpenTransaction ? 'a transaction is open' : undefined)
+        )
       }
       const reason = await within(clock, limitMs, last(), () => 'the time for it has run out')
       const behindSeconds = Math.round(this.ageMs / 1_000)
@@ -183,7 +185,12 @@ export class ClusterBackup {
     const { logger } = this.#options
     const held = logs.map((log) => ({ log, sinceMs: log.heldSinceMs(startMs) ?? startMs }))
     this.#completeMs = held.reduce((oldest, { sinceMs }) => Math.min(oldest, sinceMs), startMs)
-    const ends = held.flatMap(({ log, sinceMs }) => (startMs - sinceMs >= HELD_MS ? log.end : []))
+    const ends = held
+      .filter(({ sinceMs }) => startMs - sinceMs >= HELD_MS)
+      .map(
+        ({ log: { partition } }) =>
+          `${partition.topic}-${partition.index}: ${partition.lastStableOffset}`,
+      )
     if (ends.length === 0) {
       if (this.#reported !== undefined) logger.info({}, 'the backup is up to date again')
       this.#reported = undefined

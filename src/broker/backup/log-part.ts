@@ -52,7 +52,7 @@ interface Reading {
 export class LogPart implements Part {
   readonly key: string
   readonly isUrgent: boolean
-  readonly #partition: Partition
+  readonly partition: Partition
   readonly #leaderEpoch: number
   readonly #options: LogPartOptions
   #reading: Reading | undefined
@@ -62,17 +62,17 @@ export class LogPart implements Part {
     this.key = key
     // Internal topics and query state are not urgent, since they change all the time.
     this.isUrgent = !partition.internal && !partition.topic.startsWith(QUERY_STATE_PREFIX)
-    this.#partition = partition
+    this.partition = partition
     this.#leaderEpoch = leaderEpoch
     this.#options = options
   }
 
   isOf(partition: Partition, leaderEpoch: number): boolean {
-    return partition === this.#partition && leaderEpoch === this.#leaderEpoch
+    return partition === this.partition && leaderEpoch === this.#leaderEpoch
   }
 
   version(): number | undefined {
-    const partition = this.#partition
+    const partition = this.partition
     const { lastStableOffset, log } = partition
     if (!this.#options.isStopping()) {
       if (partition.refusal(this.#leaderEpoch) !== ErrorCode.NONE) return undefined
@@ -83,14 +83,8 @@ export class LogPart implements Part {
 
   /** A new leader does not know yet how much the last one has committed and uploaded. */
   get #isNewLeader(): boolean {
-    const { highWatermark, log } = this.#partition
+    const { highWatermark, log } = this.partition
     return highWatermark < log.endOffsetForEpoch(this.#leaderEpoch - 1).endOffset
-  }
-
-  /** The partition, and the offset at which its copy ends. */
-  get end(): { readonly partition: string; readonly offset: number } {
-    const { topic, index, lastStableOffset } = this.#partition
-    return { partition: `${topic}-${index}`, offset: lastStableOffset }
   }
 
   /**
@@ -98,7 +92,7 @@ export class LogPart implements Part {
    * records that may be committed, or undefined if the copy can have them all.
    */
   heldSinceMs(nowMs: number): number | undefined {
-    const { lastStableOffset: offset, highWatermark } = this.#partition
+    const { lastStableOffset: offset, highWatermark } = this.partition
     if (offset >= highWatermark && !this.#isNewLeader) this.#held = undefined
     else if (this.#held?.offset !== offset) this.#held = { offset, sinceMs: nowMs }
     return this.#held?.sinceMs
@@ -120,7 +114,7 @@ export class LogPart implements Part {
   }
 
   async #content(budget: TimeBudget): Promise<Content> {
-    const { topic: name, index, topicId, log } = this.#partition
+    const { topic: name, index, topicId, log } = this.partition
     const { logStartOffset: startOffset } = log
     const atMs = this.#options.clock.now()
     const latest = new LatestRecords(`${name}-${index}`)
@@ -150,7 +144,7 @@ export class LogPart implements Part {
 
   /** Returns the cached records, unless the log start has moved or tombstones may have expired. */
   #usableReading(nowMs: number): Reading | undefined {
-    const { log, config } = this.#partition
+    const { log, config } = this.partition
     const reading = this.#reading
     if (reading?.startOffset !== log.logStartOffset) return undefined
     return nowMs - reading.atMs < config['delete.retention.ms'] ? reading : undefined
@@ -161,9 +155,9 @@ export class LogPart implements Part {
    * segment by then, since compaction may have removed those that they replace.
    */
   async #readToEnd(from: number, latest: LatestRecords, budget: TimeBudget): Promise<number> {
-    const to = this.#partition.lastStableOffset
+    const to = this.partition.lastStableOffset
     await this.#read(from, to, latest, budget)
-    const { log, lastStableOffset } = this.#partition
+    const { log, lastStableOffset } = this.partition
     const isWhole = lastStableOffset <= to || log.tiering.segmentsFrom(to).length <= 1
     return isWhole ? to : this.#readToEnd(to, latest, budget)
   }
@@ -171,7 +165,7 @@ export class LogPart implements Part {
   async #read(from: number, to: number, latest: LatestRecords, budget: TimeBudget): Promise<void> {
     for (let offset = from; offset < to; ) {
       this.#requireLeader()
-      const { log } = this.#partition
+      const { log } = this.partition
       const { chunks, nextOffset } = await log.read(offset, READ_BYTES, to, true)
       // Compaction has removed the rest.
       if (nextOffset <= offset) break
@@ -187,6 +181,6 @@ export class LogPart implements Part {
   }
 
   #requireLeader(): void {
-    if (!this.#options.isStopping()) this.#partition.requireLeader(this.#leaderEpoch)
+    if (!this.#options.isStopping()) this.partition.requireLeader(this.#leaderEpoch)
   }
 }

@@ -68,6 +68,23 @@ it('uploads up to an open transaction, names the rest, and goes on there', async
   expect(await (await site.restored()).node.read('events')).toEqual(['a', 'b', 'c'])
 })
 
+it.each([true, false])('says whether a transaction holds the backup back: %s', async (isOpen) => {
+  const { node } = await withRecords()
+  await node.ask('topic create _ottla_jobs -c cleanup.policy=compact')
+  const producer = new TransactionalProducer(node.client, { transactionalId: 'job' })
+  await producer.init()
+  await producer.begin()
+  const record = { topic: '_ottla_jobs', partition: 0, key: Buffer.from('a'), value: null }
+  await (await producer.send(record)).delivery
+  await node.ask('produce _ottla_jobs -k b -v 1')
+  if (!isOpen) {
+    await producer.abort()
+    await expect.poll(() => node.read('_ottla_jobs'), OFTEN).toEqual(['1'])
+  }
+  await node.broker.stop()
+  expect(node.said('warn')).toEqual(isOpen ? ['stopping without a last backup'] : [])
+})
+
 it.each([
   ['fail', 'the bucket does not answer'],
   ['hang', 'ottla.remote.stop.timeout.ms has run out'],

@@ -142,7 +142,7 @@ it('is behind while a transaction holds a log back, and not while transactions e
   expect(ageSeconds()).toBeGreaterThanOrEqual(8 * 60)
   expect(said()).toEqual([])
   await after(3 * MINUTE_MS)
-  const ends = [{ partition: '_ottla_jobs-0', offset: 6 }]
+  const ends = ['_ottla_jobs-0: 6']
   expect(said()).toMatchObject([{ level: 'warn', fields: { ends } }])
 
   await commit()
