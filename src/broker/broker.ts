@@ -464,6 +464,7 @@ async function stopParts(
   const handsOver = how === 'in order' && context.config.get('controlled.shutdown.enable')
   onStopStep?.('handing over its partitions')
   replicas.prepareHandover()
+  if (handsOver && replicas.remoteLogs?.isTiering) await replicas.drainTiered(parts.connectionClock)
   const leftInOrder = handsOver ? await lifecycle?.shutDown(STOP_DEADLINE_MS) : undefined
   lifecycle?.stop()
   parts.diskWatch.stop()

@@ -54,3 +54,54 @@ it.each([0, 1, 2])(
     expect(run.linesWith(NOT_UPLOADED)).toEqual([])
   },
 )
+
+it.each([
+  ['no node warns of records that it has not acknowledged', -1, false],
+  ['a node warns of records that it has acknowledged with acks=1', 1, true],
+])('if its followers are gone, %s', { tags: 'system' }, async (_, acks, isLacking) => {
+  const run = await new WholeStop(1, acks).start()
+  const { cluster, world } = run
+  const partition = { topic: 'orders', index: 0 }
+  const leader = cluster.leaderOf(partition)!
+  const { log } = leader.replicaOf(partition)!
+  for (const node of cluster.brokers) if (node !== leader) node.crash('process')
+  const stored = log.logEndOffset
+  await world.finish(world.sleep(100), 1_000, 'more records')
+  expect(log.logEndOffset).toBeGreaterThan(log.highWatermark)
+  expect(run.acknowledged[0]! > stored).toBe(isLacking)
+  await world.finish(leader.stop(), 60_000, 'the stop')
+  expect(run.incomplete.includes('orders-0')).toBe(isLacking)
+  expect(run.linesWith(NOT_UPLOADED).join().includes('orders-0')).toBe(isLacking)
+})
+
+it('a new leader warns of records that the last one may have acknowledged', {
+  tags: 'system',
+}, async () => {
+  const run = await new WholeStop(1).start()
+  const { cluster, world } = run
+  const partition = { topic: 'orders', index: 0 }
+  const first = cluster.leaderOf(partition)!
+  const others = cluster.brokers.filter((node) => node !== first)
+  const isUnknown = () =>
+    others.every((node) => node.replicaOf(partition)!.highWatermark < run.acknowledged[0]!)
+  await world.runUntil(isUnknown, 10_000, 'a commit that only the leader knows of')
+  first.crash('process')
+  const next = () => others.find((node) => node.replicaOf(partition)!.isLeader)
+  await world.runUntil(() => next() !== undefined, 60_000, 'the election')
+  const leader = next()!
+  for (const node of others) if (node !== leader) node.crash('process')
+  await world.finish(leader.stop(), 60_000, 'the stop')
+  expect(run.incomplete).toContain('orders-0')
+  expect(run.linesWith(NOT_UPLOADED).join()).toContain('orders-0')
+})
+
+it('healthy nodes that stop together under load give no warning', { tags: 'system' }, async () => {
+  for (const seed of SEEDS.slice(0, 15)) {
+    const run = await new WholeStop(seed).start()
+    const { cluster, world, internet } = run
+    internet.traits = { maxDelayMs: 5, resetOneIn: 0 }
+    await world.finish(world.sleep(200), 1_000, 'more records')
+    await world.finish(Promise.all(cluster.brokers.map((node) => node.stop())), 60_000, 'the stop')
+    expect.soft([...run.incomplete, ...run.linesWith(NOT_UPLOADED)], `SEED=${seed}`).toEqual([])
+  }
+})

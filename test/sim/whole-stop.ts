@@ -19,7 +19,7 @@ const PARTITIONS = [0, 1, 2].map((index) => ({ topic: TOPIC, index }))
 const GROUP = 'billing'
 const LIMIT_MS = 60_000
 
-/** Three nodes with a bucket, which all stop cleanly while clients write with acks=all. */
+/** Three nodes with a bucket, which all stop cleanly while clients write. */
 export class WholeStop {
   readonly world: World
   readonly internet: SimInternet
@@ -29,10 +29,12 @@ export class WholeStop {
   readonly acknowledged = PARTITIONS.map(() => 0)
   /** The last offset that the group has committed. */
   committed = 0
+  readonly #acks: number
   #isWriting = true
   #place = { clusterId: '', topicId: '' }
 
-  constructor(seed: number) {
+  constructor(seed: number, acks = -1) {
+    this.#acks = acks
     const world = new World(seed)
     this.world = world
     this.internet = new SimInternet(world)
@@ -139,7 +141,7 @@ export class WholeStop {
         records: [{ key: null, value: Buffer.from('x') }],
         timestampMs: 0,
       })
-      const response = await client.produce(partition, -1, batch).catch(() => undefined)
+      const response = await client.produce(partition, this.#acks, batch).catch(() => undefined)
       if (response?.errorCode === ErrorCode.NONE)
         this.acknowledged[partition.index] = response.baseOffset + 1
       await this.world.sleep(this.world.random.below(20))

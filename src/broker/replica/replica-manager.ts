@@ -1,7 +1,7 @@
 import { type ControlRequest, type ControlResponseBody, ErrorCode, KafkaError } from '#protocol'
 import { type ReplicaRules, replicaRulesOf } from '../../config/like/rules/replicas.ts'
-import { DiskError } from '../../env/env.ts'
-import { pause } from '../../env/pause.ts'
+import { type Clock, DiskError } from '../../env/env.ts'
+import { pause, within } from '../../env/pause.ts'
 import type { TruncatedRecords } from '../log/deletion/truncated-records.ts'
 import type { Scrubber } from '../log/scrub/scrubber.ts'
 import { noteLeadership } from '../tiered/last-leader.ts'
@@ -21,6 +21,10 @@ import { ReplicationThrottle } from './replication-throttle.ts'
  * disk needs to write `ottla.log.unwritten.max.bytes`.
  */
 const DISK_LAG_CHECK_MS = 10
+/** How long a handover waits for the last records of tiered partitions to be committed. */
+const DRAIN_MS = 500
+/** The time that followers then get to learn the high watermark, which none of them confirms. */
+const TELL_MS = 20
 /**
  * How long producers wait for a log that pauses. After that they are refused, since other requests
  * wait behind theirs.
@@ -142,6 +146,24 @@ export class ReplicaManager {
   prepareHandover(): void {
     this.#isHandingOver = true
     for (const partition of this.partitions()) partition.wakeReaders()
+  }
+
+  /**
+   * Leaves new records of tiered partitions to their next leaders, and resolves when the others are
+   * committed. A next leader that stops too could not tell whether they were acknowledged.
+   */
+  async drainTiered(clock: Clock): Promise<void> {
+    const commits: Promise<void>[] = []
+    for (const partition of this.partitions()) {
+      const { remoteLog, isLeader, hasFollowers, log } = partition
+      if (remoteLog === undefined) continue
+      remoteLog.isDraining = true
+      if (!isLeader || !hasFollowers || !partition.hasEnoughInSync) continue
+      commits.push(partition.whenCommitted(log.logEndOffset))
+    }
+    if (commits.length === 0) return
+    await within(clock, DRAIN_MS, Promise.allSettled(commits), () => undefined)
+    await pause(clock, TELL_MS)
   }
 
   /** Answers all parked fetches when the broker stops. Appends in progress still finish. */

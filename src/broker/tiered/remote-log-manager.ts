@@ -156,7 +156,7 @@ export class RemoteLogManager {
       if (standIn?.remote.partition.leaderEpoch !== epoch) {
         const isReplaced = () => lastEpoch() === undefined
         const view = asLeader(partition, epoch, () => ledEpoch() === epoch, isReplaced)
-        standIn = new TieringTask(this.#host, new RemoteLog(this.bucket, view))
+        standIn = new TieringTask(this.#host, new RemoteLog(this.bucket, view), task.remote)
         if (task.remote.endOffset !== undefined) standIn.remote.adopt(task.remote.stored)
         standIns.set(task, standIn)
       }

@@ -46,6 +46,13 @@ export class RemoteLog implements RemoteSegments {
   readonly bucket: Bucket
   /** An offset whose page or segment could not be read. A leader repairs that in its next round. */
   suspectOffset: number | undefined
+  /**
+   * The end of the records that producers may count as stored although they are not committed: those
+   * with acks=0 or acks=1, and all that the log had at first.
+   */
+  earlyAckOffset: number
+  /** True once the broker is about to hand over. See `ReplicaManager.drainTiered`. */
+  isDraining = false
   /** The manifest: null if the bucket has none, and undefined before the bucket has answered. */
   #stored: StoredManifest | null | undefined
   #reading: Promise<void> | undefined
@@ -60,6 +67,14 @@ export class RemoteLog implements RemoteSegments {
     this.place = { clusterId, topicId: partition.topicId, partition: partition.index }
     this.partition = partition
     this.bucket = bucket
+    this.earlyAckOffset = partition.log.logEndOffset
+  }
+
+  /** The offset from which this replica has only records of its own that it has not acknowledged. */
+  get unacknowledgedFrom(): number {
+    const { log, leaderEpochStartOffset } = this.partition
+    const offset = Math.max(log.highWatermark, leaderEpochStartOffset, this.earlyAckOffset)
+    return Math.min(offset, log.logEndOffset)
   }
 
   get store(): ObjectStore {

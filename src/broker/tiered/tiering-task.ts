@@ -29,14 +29,17 @@ export class TieringTask {
   /** Since when, by `connectionClock`, segments have been due without a break. */
   dueSinceMs: number | undefined
   readonly #host: TaskHost
+  readonly #replica: RemoteLog
   #leader: RemoteLeader | undefined
   /** The latest run, with its leader. After a change of role, a run that hangs is not awaited. */
   #running: Run | undefined
   #isTending = false
 
-  constructor(host: TaskHost, remote: RemoteLog) {
+  /** `replica` differs from `remote` at a stop, if the task acts for a former leader. */
+  constructor(host: TaskHost, remote: RemoteLog, replica = remote) {
     this.#host = host
     this.remote = remote
+    this.#replica = replica
   }
 
   /** How much the bucket lacks, or undefined unless this replica is the one that uploads. */
@@ -46,12 +49,12 @@ export class TieringTask {
     return lagOf(partition.log, this.#uploadedUpTo, bucket.clock.now())
   }
 
-  /** The offsets that the bucket may lack, if this replica is the one that uploads. */
+  /** The offsets that may be acknowledged and not in the bucket, if this replica uploads. */
   get lacking(): { readonly from: number; readonly last: number } | undefined {
-    const { isLeader, config, log } = this.remote.partition
+    const { isLeader, config } = this.remote.partition
     const from = this.#uploadedUpTo
-    if (!isLeader || !isCopying(config) || from >= log.logEndOffset) return undefined
-    return { from, last: log.logEndOffset - 1 }
+    const last = this.#replica.unacknowledgedFrom - 1
+    return isLeader && isCopying(config) && from <= last ? { from, last } : undefined
   }
 
   /**

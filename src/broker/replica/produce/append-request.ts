@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import type { Clock, Timer } from '../../../env/env.ts'
 import { MAX_RECORD_ERRORS } from '../../../records/validate.ts'
 import type { Admission } from '../../log/writing/append-check.ts'
-import type { AppendResult } from '../../log/writing/append-result.ts'
+import { type AppendResult, refuseAppend } from '../../log/writing/append-result.ts'
 import { ACKS_ALL, ACKS_NONE, type Partition } from '../partition.ts'
 import { PendingAppend } from './pending-appends.ts'
 
@@ -123,10 +123,18 @@ export class AppendRequest {
 
   #run(append: PartitionAppend, partition: Partition, batch: Buffer, checked?: Admission): void {
     partition.produceRequests++
-    const result = partition.append(batch, this.#acks, append, checked)
+    const { remoteLog } = partition
+    // A producer with acks=0 would not learn of the refusal, and so lose its batch.
+    const isForNextLeader = remoteLog?.isDraining && this.isAnswered && partition.hasFollowers
+    const result = isForNextLeader
+      ? refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      : partition.append(batch, this.#acks, append, checked)
     if (result.errorCode !== ErrorCode.NONE) {
       this.#fail(append, partition, result)
       return
+    }
+    if (remoteLog !== undefined && this.#acks !== ACKS_ALL) {
+      remoteLog.earlyAckOffset = partition.log.logEndOffset
     }
     append.baseOffset = result.baseOffset
     append.logAppendTimeMs = result.logAppendTimeMs
