@@ -190,7 +190,7 @@ function admitPlain(
   const { config } = rules
   const base = baseTimestampOf(batch, 0)
   const count = recordCountOf(batch, 0)
-  const keysRequired = config['cleanup.policy'].includes('compact')
+  const keysRequired = requiresKeys(config)
   const walk =
     decompressed === undefined
       ? walkPlain(batch, HEADER_BYTES, count, keysRequired, batch.length)
@@ -222,6 +222,10 @@ function withCodec(
   return oversizeOf(stored, config) ?? stored
 }
 
+function requiresKeys(config: TopicConfig): boolean {
+  return config['cleanup.policy'].includes('compact')
+}
+
 /** Reports whether the topic has rules for the records that are applied after `admit`. */
 function keepsRecords(config: TopicConfig): boolean {
   return config['ottla.key.index'] || validatesSchemas(config)
@@ -231,7 +235,7 @@ function keepsRecords(config: TopicConfig): boolean {
 function needsRecords(config: TopicConfig): boolean {
   return (
     keepsRecords(config) ||
-    config['cleanup.policy'].includes('compact') ||
+    requiresKeys(config) ||
     // The header has the largest timestamp of the records, not the smallest.
     config['message.timestamp.before.max.ms'] < NO_LIMIT ||
     config['max.decompressed.message.bytes'] < MAX_RECORD_BYTES
