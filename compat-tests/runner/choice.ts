@@ -2,13 +2,13 @@
 import { parseArgs } from 'node:util'
 import { changedSince, readCommitted } from './checkout.ts'
 import { guardsOf } from './guards.ts'
-import { ownSuitesOf } from './own-suites.ts'
-import { describePlan, EVERY_RUN, planOf } from './plan.ts'
+import { describePlan, EVERY_RUN, planOf, suitesOfOwnChanges } from './plan.ts'
 import { suites } from './suites.ts'
 
 const USAGE = `usage: compat-tests/run [OPTION...] [SUITE...]
 Runs the suites that are named or chosen. Without any, it runs ${EVERY_RUN.join(', ')}.
-  --own          chooses the own suites of the folders that have uncommitted changes
+  --own          chooses the own suites of the folders that have uncommitted changes, and the
+                 suites of crashes and bad disks if they guard one
   --changed REV  chooses the suites that guard a file which differs from that revision of git
   --ci           chooses the suites that .ci/run has for this commit, and says why
   --all          chooses all suites
@@ -66,7 +66,7 @@ export function readChoice(args: string[]) {
   const choices = [
     ...positionals.map((name) => [name]),
     ...(flags.all ? [all] : []),
-    ...(flags.own ? [(changedSince('HEAD') ?? []).flatMap(ownSuitesOf)] : []),
+    ...(flags.own ? [suitesOfOwnChanges(changedSince('HEAD') ?? [])] : []),
     ...(flags.ci ? [suitesOfCi(all)] : []),
     ...(flags.changed === undefined ? [] : [suitesThatGuardChanges(flags.changed)]),
   ]

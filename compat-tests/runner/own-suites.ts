@@ -6,6 +6,7 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
   base: ['tests-others'],
   broker: ['tests-broker', 'sim-broker'],
   'broker/api': ['tests-broker', 'like-part'],
+  'broker/api/authorization': ['tests-broker', 'tests-hostile'],
   'broker/backup': ['tests-broker', 'tests-storage', 'restore'],
   'broker/controller': ['tests-broker', 'tests-sim-cluster', 'cluster'],
   'broker/coordinator': ['tests-broker', 'sim-cluster'],
@@ -64,6 +65,8 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
   mirror: ['tests-mirror', 'mirror'],
   records: ['tests-others', 'codecs'],
   security: ['tests-others', 'security', 'tests-secured'],
+  'security/acls': ['tests-others', 'security', 'tests-hostile'],
+  'security/sasl': ['tests-others', 'security', 'tests-secured', 'tests-broker'],
   services: ['tests-services', 'sim-services'],
   'services/analysis': ['tests-services'],
   'services/connect': ['tests-connect', 'connect-in-a-cluster'],
@@ -91,10 +94,14 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
   wire: ['tests-others', 'tests-hostile'],
 }
 
+/** The suites of `protocol/`, from which the code of all messages is generated. */
+const OF_PROTOCOL = ['tests-others', 'tests-broker', 'tests-hostile']
+
 /** A file of `test/` has the suite that runs it. Pages and all other files have none. */
 export function ownSuitesOf(path: string): readonly string[] {
   if (path.endsWith('.md')) return []
   if (path.startsWith('test/')) return [testGroupOf(path)!]
+  if (path.startsWith('protocol/')) return OF_PROTOCOL
   const [top, ...folders] = path.split('/').slice(0, -1)
   for (; top === 'src' && folders.length > 0; folders.pop()) {
     const suites = OWN_SUITES[folders.join('/')]

@@ -26,6 +26,12 @@ const INSTALLATION_SECONDS: readonly (readonly [RegExp, number])[] = [
   [/^/, 45],
 ]
 
+/** Returns the own suites of changed files, and those that CI adds for them in any case. */
+export function suitesOfOwnChanges(paths: readonly string[]): string[] {
+  const required = ON_EVERY_CHANGE.filter((name) => paths.some((path) => isGuarding(name, path)))
+  return [...paths.flatMap(ownSuitesOf), ...required]
+}
+
 export interface Committed {
   readonly head: string
   readonly names: readonly string[]

@@ -7,7 +7,12 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { readCommitted } from '../../compat-tests/runner/checkout.ts'
 import { GUARDS } from '../../compat-tests/runner/guards.ts'
 import { OWN_SUITES, ownSuitesOf } from '../../compat-tests/runner/own-suites.ts'
-import { BUDGET_SECONDS, describePlan, planOf } from '../../compat-tests/runner/plan.ts'
+import {
+  BUDGET_SECONDS,
+  describePlan,
+  planOf,
+  suitesOfOwnChanges,
+} from '../../compat-tests/runner/plan.ts'
 import { type Recorded, readResults } from '../../compat-tests/runner/results.ts'
 import { testGroupOf } from '../../compat-tests/runner/test-groups.ts'
 import { root, sourcesBelow } from './sources.ts'
@@ -49,6 +54,20 @@ it.each(['log/wal', 'replica', 'quorum'])('a change in %s always meets crashes',
   const changed = [`src/broker/${folder}/a.ts`]
   expect(chosen(suites, changed).slice(-2)).toEqual(['tests-enumeration', 'sim-power-cuts'])
   expect(chosen(suites, ['src/cli/a.ts'])).toEqual(['tests-log'])
+})
+
+it.each([
+  ['src/security/sasl/a.ts', 'test/unit/broker/server/node-logins.test.ts'],
+  ['src/security/acls/a.ts', 'test/access/'],
+  ['src/broker/api/authorization/a.ts', 'test/access/'],
+  ['src/broker/replica/a.ts', 'test/sim/histories.test.ts'],
+  ['protocol/messages/A.json', 'test/golden/'],
+])('--own runs, for %s, %s', (path, tests) => {
+  expect(suitesOfOwnChanges([path])).toContain(testGroupOf(tests))
+})
+
+it('--own adds the suites of crashes only for a file that they guard', () => {
+  expect(suitesOfOwnChanges(['src/cli/a.ts'])).toEqual(ownSuitesOf('src/cli/a.ts'))
 })
 
 it('a suite that failed after more than the budget is left out', () => {
