@@ -121,6 +121,20 @@ describe('a log that moves to another directory', () => {
     expect(moving.append()).toBe(ErrorCode.NONE)
   })
 
+  it('keeps the ids of its epochs, also after a power failure', async () => {
+    const moving = await Moving.start()
+    moving.log.epochIds.adopt([{ epoch: 3, id: 77 }], 0)
+    moving.append()
+    await moving.log.flush()
+    await moving.moveTo('/b')
+    await moving.writeUntilIn('/b')
+    expect(moving.log.epochIds.of(3)).toBe(77)
+    moving.env.disk.cutPower('lost')
+    moving.env.clock.kill()
+    await moving.open()
+    expect([moving.place, moving.log.epochIds.of(3)]).toEqual(['/b', 77])
+  })
+
   it('keeps producers of deleted batches, epochs without records, and open transactions', async () => {
     const moving = await Moving.start()
     const { log } = moving

@@ -103,6 +103,26 @@ describe('a delete horizon that came with a copied batch', () => {
   })
 })
 
+it("a user's topic keeps a commit marker without records for delete.retention.ms", async () => {
+  const { env, compacted, put, compactedAfter } = await started(EAGER)
+  const producer = { producerId: 1, producerEpoch: 0 }
+  const timestampMs = env.clock.now()
+  for (const baseSequence of [0, 1]) {
+    const batch = { records: keyed([['a', '1']]), timestampMs, baseSequence, ...producer }
+    compacted.append({ transactional: true, ...batch })
+    const marker = buildMarker({ committed: true, coordinatorEpoch: 0, ...producer }, timestampMs)
+    compacted.log.append(marker, 'coordinator', 0)
+  }
+  await put('b', '1')
+  const hasFirstMarkerAfter = async (ms: number) => {
+    await compactedAfter(ms)
+    const batch = (await readAll(compacted.log)).find(({ baseOffset }) => baseOffset === 1)
+    return batch !== undefined && recordCountOf(batch.bytes, 0) > 0
+  }
+  for (const ms of [0, 0, 0, HOUR_MS - 1]) expect(await hasFirstMarkerAfter(ms)).toBe(true)
+  expect(await hasFirstMarkerAfter(1)).toBe(false)
+})
+
 describe('a tombstone', () => {
   it('gets its horizon when all replicas have compacted it, without further records', async () => {
     const { compacted, put, leftAfter, compactedAfter } = await started(EAGER)

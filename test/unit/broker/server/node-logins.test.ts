@@ -73,6 +73,8 @@ it('start again by the users on their disks, without those that are gone', async
   for (const name of ['ann', 'bob', 'node-0']) {
     await expect(logIn(name, 'old')).rejects.toThrow('invalid credentials')
   }
+  // The node's own password counts only for its own name.
+  await expect(logIn('ann', 'secret')).rejects.toThrow('invalid credentials')
   await Promise.all([alone, start(1)])
   expect(await ask()).toMatchObject({ errorCode: 0 })
   expect(log).toEqual([])

@@ -1,4 +1,4 @@
-import { afterAll, expect, it } from 'vitest'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { committedOffsets } from '../../../../src/client/committed-offsets.ts'
 import { startGuardedGateway } from '../gateway.ts'
 import { instanceAt, produce, refusal } from './proxy.ts'
@@ -54,6 +54,26 @@ it('asks for the rights that the registry asks for', async () => {
   await allow('ann', 'READ', 'TOPIC', '_schemas')
   expect((await avro('ann', '"int"')).status).toBe(200)
   expect(refusal(await avro('ann', '"long"'))).toMatch(/^40301 you may not register schemas/)
+})
+
+it('a tenant registers a schema only with WRITE on its subject', async () => {
+  const tenants = await startGuardedGateway({
+    properties: { 'ottla.schema.registry.acls.enable': true },
+  })
+  onTestFinished(() => tenants.close())
+  const topic = await tenants.topic()
+  await tenants.allow('ann', 'WRITE', 'TOPIC', topic)
+  await tenants.allow('ann', 'READ', 'TOPIC', `${topic}-value`)
+  const avro = (user: string, schema: string) =>
+    produce(tenants.url, topic, 'avro', { value_schema: schema, records: [{ value: 1 }] }, user)
+  await avro('admin', '"int"')
+  expect((await avro('ann', '"int"')).status).toBe(200)
+  // The second attempt would find a schema that the first has registered.
+  for (let attempt = 0; attempt < 2; attempt++) {
+    expect(refusal(await avro('ann', '"long"'))).toMatch(/^40301 User is denied operation WRITE/)
+  }
+  await tenants.allow('ann', 'WRITE', 'TOPIC', `${topic}-value`)
+  expect((await avro('ann', '"long"')).status).toBe(200)
 })
 
 it('an instance reads what its user may, within the quota, until it expires', async () => {
