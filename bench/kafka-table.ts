@@ -1,4 +1,5 @@
 import type { Durations } from './aged-rows.ts'
+import type { CrowdFigures } from './crowd-rows.ts'
 import { COMPARISONS, type Footprint, type Start } from './kafka-results.ts'
 import { allRows } from './kafka-rows.ts'
 import { median } from './measuring.ts'
@@ -48,6 +49,7 @@ export interface Turn {
   readonly figures?: Figures
   readonly start?: Start
   readonly durations?: Durations
+  readonly crowd?: CrowdFigures
   readonly failure?: string
 }
 
@@ -257,6 +259,36 @@ function agedTable(turns: readonly Turn[], names: readonly string[]): string[] {
   return lines.length === 0 ? [] : markdown([head, ...names.map(titleOf)], lines)
 }
 
+/** Gives the median of each contender, and the median of the ratios within a round. */
+function crowdTable(turns: readonly Turn[], names: readonly string[]): string[] {
+  const comparisons = comparisonsOf(names)
+  const titles = distinct(turns.flatMap(({ crowd }) => Object.keys(crowd ?? {})))
+  const lines = titles.map((title) => {
+    const byRound = (name: string) =>
+      new Map(
+        turns.flatMap(({ run, round, contender, crowd }) => {
+          const value = contender === name ? crowd?.[title] : undefined
+          return value === undefined ? [] : [[`${run} ${round}`, value] as const]
+        }),
+      )
+    const ratiosOf = ([own, other]: Pair<string>) =>
+      [...byRound(own)]
+        .map(([round, value]) => value / (byRound(other).get(round) ?? Number.NaN))
+        .filter(Number.isFinite)
+    const columns = [
+      ...names.map((name) => [...byRound(name).values()]),
+      ...comparisons.map(ratiosOf),
+    ]
+    return [title, ...columns.map((values) => (values.length > 0 ? digits(median(values)) : ''))]
+  })
+  const head = [
+    turns[0]!.isTrial ? 'a crowd (trial)' : 'a crowd',
+    ...names.map(titleOf),
+    ...comparisons.map((pair) => pair.map(titleOf).join(' / ')),
+  ]
+  return lines.length === 0 ? [] : markdown(head, lines)
+}
+
 /** Returns the medians in Markdown. Either all turns are trials, or none is. */
 export function table(turns: readonly Turn[]): string {
   const names = distinct(turns.map(({ contender }) => contender))
@@ -267,6 +299,7 @@ export function table(turns: readonly Turn[]): string {
     ...ratioTable(turns, names),
     ...latencies,
     ...agedTable(turns, names),
+    ...crowdTable(turns, names),
     ...footprintsOf(turns).map(
       (one) =>
         `${titleOf(one.contender)} starts in ${one.startMs} ms, with ${one.idleMegabytes} MB.`,

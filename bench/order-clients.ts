@@ -29,12 +29,15 @@ export type Client =
 
 export interface FranzGo {
   readonly library: 'franz-go'
-  readonly load: 'history' | 'replay' | 'by-time' | 'bulk' | 'live' | 'commits' | 'transactions'
+  readonly load:
+    | ('history' | 'replay' | 'by-time' | 'bulk' | 'live' | 'commits' | 'transactions')
+    | ('round-trips' | 'comeback' | 'metadata')
   readonly flags: {
     readonly clients?: number
     readonly recordBytes?: number
     readonly batchBytes?: number
     readonly certificate?: string
+    readonly assigned?: string
   }
 }
 

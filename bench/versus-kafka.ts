@@ -5,7 +5,8 @@
  *
  * --rows NAME,NAME        names from kafka-rows.ts; franz-go, java or librdkafka for all its rows;
  *                         start for the start time and the memory of a new node;
- *                         names from aged-rows.ts, or aged for all of them
+ *                         names from aged-rows.ts, or aged for all of them;
+ *                         names from crowd-rows.ts, or crowd for all of them
  * --contenders TEXT,TEXT  by default kafka,sync,flushed,os, or with --rows only kafka,sync.
  *                         contenders.ts says what may follow a name, as in
  *                         'os,os checkout=../release --cpu-prof'.
@@ -28,8 +29,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { kafkaVersion } from '../compat-tests/runner/toolchains.ts'
-import { type AgedRow, agedRows, measureAged } from './aged-rows.ts'
+import { agedRows, measureAged } from './aged-rows.ts'
 import { type Contender, parseContender, startContender } from './contenders.ts'
+import { crowdRows, measureCrowd } from './crowd-rows.ts'
 import { DiskLimit } from './disk-limit.ts'
 import { AGED_RESULTS_FILE, RESULTS_FILE } from './kafka-results.ts'
 import { defaultRows, type Row, rowsNamed } from './kafka-rows.ts'
@@ -50,6 +52,7 @@ import { progress, Turns } from './turns.ts'
 const MAX_TRIES = 8
 const START = 'start'
 const AGED = 'aged'
+const CROWD = 'crowd'
 const IDLE_MS = 1_000
 
 const { values: options } = parseArgs({
@@ -68,11 +71,14 @@ if (!Number.isInteger(rounds) || rounds < 0) throw new Error('--rounds must be 0
 if (!Number.isInteger(seconds) || seconds < 1) throw new Error('--seconds must be 1 or more')
 const rowNames = options.rows?.split(',')
 const aged = agedRows.filter(({ name }) => rowNames?.includes(AGED) || rowNames?.includes(name))
-const otherNames = [START, AGED, ...agedRows.map(({ name }) => name)]
+const crowd = crowdRows.filter(({ name }) => rowNames?.includes(CROWD) || rowNames?.includes(name))
+const otherNames = [START, AGED, CROWD, ...[...agedRows, ...crowdRows].map(({ name }) => name)]
 const rows = rowNames
   ? rowsNamed(rowNames.filter((name) => !otherNames.includes(name)))
   : defaultRows
 const isTrial = seconds < FULL_SECONDS
+/** A trial has a hundredth of the history or of the crowd for each of its seconds. */
+const scale = isTrial ? seconds / 100 : 1
 const clients = new OrderClients()
 const diskLimit = new DiskLimit()
 const running = new Map<string, Turns>()
@@ -167,16 +173,19 @@ async function takeStarts(contenders: readonly Contender[]): Promise<void> {
   }
 }
 
-/** Each turn has a cluster of its own. A trial has a hundredth of the history for each second. */
-async function takeAged(row: AgedRow, contenders: readonly Contender[]): Promise<void> {
+/** Takes the rounds of a row whose turns each have a cluster of their own. */
+async function takeApart(
+  row: string,
+  contenders: readonly Contender[],
+  measure: (contender: Contender) => Promise<Pick<Turn, 'durations' | 'crowd'>>,
+): Promise<void> {
   for (let round = 1; round <= rounds; round++) {
-    for (const contender of contenders) {
-      progress(`round ${round} of ${rounds}, ${row.name}, ${contender.name}`)
-      const outcome = await measureAged(row, contender, isTrial ? seconds / 100 : 1).then(
-        (durations) => ({ durations }),
-        (error: Error) => ({ failure: error.message.trim() }),
-      )
-      const place = { isTrial, round, row: row.name, contender: contender.name }
+    for (const contender of round % 2 === 1 ? contenders : contenders.toReversed()) {
+      progress(`round ${round} of ${rounds}, ${row}, ${contender.name}`)
+      const outcome = await measure(contender).catch((error: Error) => ({
+        failure: error.message.trim(),
+      }))
+      const place = { isTrial, round, row, contender: contender.name }
       const turn: Turn = { ...current!, ...place, ...outcome }
       appendFileSync(options.file, `${JSON.stringify(turn)}\n`)
       if (turn.failure !== undefined) process.exitCode = 1
@@ -196,10 +205,19 @@ async function runRows(names: string): Promise<void> {
   const git = spawnSync('git', ['describe', '--always', '--dirty', '--exclude=*'])
   const commit = git.status === 0 ? `${git.stdout}`.trim() : 'an unknown commit'
   current = { run: new Date().toISOString(), commit }
-  const count = rounds * (rows.length + aged.length) * contenders.length
+  const count = rounds * (rows.length + aged.length + crowd.length) * contenders.length
   progress(`${count} turns of ${seconds} s go to ${options.file}`)
   if (rounds > 0 && (rowNames?.includes(START) ?? true)) await takeStarts(contenders)
-  for (const row of aged) await takeAged(row, contenders)
+  for (const row of aged) {
+    await takeApart(row.name, contenders, async (contender) => ({
+      durations: await measureAged(row, contender, scale),
+    }))
+  }
+  for (const row of crowd) {
+    await takeApart(row.name, contenders, async (contender) => ({
+      crowd: await measureCrowd(row, contender, { clients, seconds, scale }),
+    }))
+  }
   for (const [index, row] of rows.entries()) {
     await takeRounds(row, contenders)
     if (rows[index + 1]?.nodes === row.nodes) continue
@@ -224,7 +242,7 @@ if (options.record) {
   const store = (file: URL, results: object) =>
     writeFileSync(file, `${JSON.stringify(results, null, 2)}\n`)
   const ofAged = turnsInFile().filter(({ durations, isTrial }) => durations && !isTrial)
-  const others = turnsInFile().filter(({ row }) => !row.startsWith(AGED))
+  const others = turnsInFile().filter(({ row }) => !row.startsWith(AGED) && !row.startsWith(CROWD))
   if (ofAged.length > 0) store(AGED_RESULTS_FILE, agedResultsOf(ofAged))
   if (ofAged.length === 0 || others.length > 0) store(RESULTS_FILE, resultsOf(others, kafkaVersion))
   progress('recorded; npm run docs writes the page and the chart')

@@ -281,6 +281,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'npm-test-node26': [...PACKAGE, 'src/env/node/', 'test/native/', 'test/vitest.config.ts'],
   'go-vet': [
     ...own('go/', 'capture/every-version/', 'containers/go/', 'event-hubs/go/', 'pubsub/go/'),
+    'bench/clients/fleet/',
     'bench/clients/franz-go/',
     'examples/go-test/',
   ],

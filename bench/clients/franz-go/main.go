@@ -31,6 +31,7 @@ var (
 	recordBytes = flag.Int("recordBytes", 1000, "the size of a value")
 	batchBytes  = flag.Int("batchBytes", 1_000_000, "the limit on the size of a batch")
 	certificate = flag.String("certificate", "", "the broker's certificate; switches TLS on")
+	assigned    = flag.String("assigned", "", "the prefix of further topics for the consumer of round trips")
 
 	ctx            = context.Background()
 	address, topic string
@@ -50,6 +51,7 @@ func main() {
 	loads := map[string]func() figures{
 		"history": history, "replay": replay, "by-time": byTime,
 		"bulk": bulk, "live": live, "commits": commits, "transactions": transactions,
+		"round-trips": roundTrips, "comeback": comeback, "metadata": metadataBurst,
 	}
 	check(json.NewEncoder(os.Stdout).Encode(loads[os.Args[1]]()))
 }
