@@ -11,6 +11,7 @@ export const STEP_MS = 10
 export class TickQueue {
   readonly #clock: Clock
   #due: (() => void)[] = []
+  #stepEndMs = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -21,13 +22,31 @@ export class TickQueue {
     if (this.#due.length === 1) this.#clock.endOfTick(this.#step)
   }
 
+  /** Like `add`, and settles as `work` does. */
+  run<Result>(work: () => Result | Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.add(() => {
+        try {
+          resolve(work())
+        } catch (error) {
+          reject(error)
+        }
+      })
+    })
+  }
+
+  /** For a running function: counts time that its work will take later in this turn. */
+  charge(ms: number): void {
+    this.#stepEndMs -= ms
+  }
+
   readonly #step = (): void => {
     const due = this.#due
     this.#due = []
-    const startMs = this.#clock.monotonicMs()
+    this.#stepEndMs = this.#clock.monotonicMs() + STEP_MS
     let done = 0
     do due[done++]?.()
-    while (done < due.length && this.#clock.monotonicMs() - startMs < STEP_MS)
+    while (done < due.length && this.#clock.monotonicMs() < this.#stepEndMs)
     if (done === due.length) return
     const isScheduled = this.#due.length > 0
     // Functions added in the meantime come last.

@@ -34,7 +34,10 @@ export class TimeBudget {
     return this.#clock.monotonicMs() - this.#startMs > this.#sliceMs
   }
 
-  /** Time spent on the list so far, in all slices. */
+  /**
+   * The length of all slices so far. Lists that resume together share a slice, so this includes
+   * the work of others, and is no reason to refuse a request.
+   */
   get totalMs(): number {
     return this.#earlierMs + this.#clock.monotonicMs() - this.#startMs
   }

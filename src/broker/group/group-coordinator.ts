@@ -20,6 +20,7 @@ import {
   refusedSync,
   type SyncResponse,
 } from './classic/classic-responses.ts'
+import type { ResolvedPattern } from './consumer/consumer-records.ts'
 import type {
   ConsumerGroupDescription,
   ConsumerHeartbeatRequest,
@@ -183,22 +184,17 @@ export class GroupCoordinator {
     const { groupId, subscribedTopicRegex: regex } = request
     requireValidConsumerHeartbeat(request, this.#options.config)
     const partition = this.partitionOf(groupId)
-    const leaves = request.memberEpoch < 0
-    const resolved =
-      leaves || regex === null || regex === ''
-        ? undefined
-        : await this.#subscriptions.resolve(regex, request.maySee)
     const { runtime } = this.#topic
-    if (!regex || !resolved || this.#rules.resolvesPatternsBeforeJoin) {
-      return runtime.run(partition, (shard) => shard.consumerHeartbeat(request, resolved))
-    }
-    // As in Kafka, a new pattern matches nothing until the heartbeat has been handled.
-    const unresolved = { ...resolved, topics: [], version: 0 }
-    const response = await runtime.run(partition, (shard) =>
-      shard.consumerHeartbeat(request, unresolved),
-    )
-    await runtime.run(partition, (shard) => shard.patternResolved(groupId, regex, resolved))
-    return response
+    const heartbeat = (pattern?: ResolvedPattern) =>
+      runtime.run(partition, (shard) => shard.consumerHeartbeat(request, pattern))
+    if (request.memberEpoch < 0 || !regex) return heartbeat()
+    return this.#subscriptions.resolve(regex, request.maySee, async (resolved) => {
+      if (this.#rules.resolvesPatternsBeforeJoin) return heartbeat(resolved)
+      // As in Kafka, a new pattern matches nothing until the heartbeat has been handled.
+      const response = await heartbeat({ ...resolved, topics: [], version: 0 })
+      await runtime.run(partition, (shard) => shard.patternResolved(groupId, regex, resolved))
+      return response
+    })
   }
 
   /** Creates a member id, for clients that do not create their own. */

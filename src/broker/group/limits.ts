@@ -44,6 +44,11 @@ export const RECORDS_PER_SWEEP = 1_000
  */
 export const MAX_PATTERN_LENGTH = 4_096
 export const PATTERN_BUDGET_MS = 2_000
+/**
+ * The most time that one instruction of a pattern is charged for one character of a name. Any more
+ * has passed in a garbage collection, or while a busy machine ran something else.
+ */
+export const MAX_MS_PER_INSTRUCTION = 0.000_1
 
 /**
  * Maximum number of cached compiled patterns, and of the instructions of each, which take 70 bytes.
@@ -52,6 +57,8 @@ export const PATTERN_BUDGET_MS = 2_000
  */
 export const MAX_PATTERNS_KEPT = 1_000
 export const MAX_INSTRUCTIONS_KEPT = 1_000
+/** The most names in all cached matches together. Each takes 8 bytes. */
+export const MAX_MATCHES_KEPT = 1_000_000
 
 /**
  * Delay before patterns are resolved again after a topic change, so that topics created in

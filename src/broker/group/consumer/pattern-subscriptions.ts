@@ -19,6 +19,8 @@ export class PatternSubscriptions {
   /** True once a group has subscribed by pattern since startup. */
   #isUsed = false
   #isStopped = false
+  /** The offset of the image in which topics or ACLs last changed. */
+  #changedOffset = 0
 
   constructor(
     runtime: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>,
@@ -34,13 +36,23 @@ export class PatternSubscriptions {
     metadata.subscribe((image, { created, deleted }) => {
       const isChanged = created.length > 0 || deleted.length > 0 || image.acls !== acls
       acls = image.acls
+      if (isChanged) this.#changedOffset = image.offset
       if (this.#isUsed && isChanged) this.refreshSoon()
     })
   }
 
-  resolve(regex: string, maySee: TopicFilter): Promise<ResolvedPattern> {
+  /** See `TopicPatterns.resolve`. */
+  resolve<Result>(
+    regex: string,
+    maySee: TopicFilter,
+    use: (resolved: ResolvedPattern) => Promise<Result>,
+  ): Promise<Result> {
     this.#isUsed = true
-    return this.#patterns.resolve(regex, maySee)
+    return this.#patterns.resolve(regex, maySee, (resolved) => {
+      // The refresh after a change may have run before the group had this pattern.
+      if (resolved.version < this.#changedOffset) this.refreshSoon()
+      return use(resolved)
+    })
   }
 
   /**
@@ -79,8 +91,9 @@ export class PatternSubscriptions {
     partition: number,
     { groupId, regex, maySee }: SubscribedPattern,
   ): Promise<void> {
-    const resolved = await this.resolve(regex, maySee)
-    await this.#runtime.run(partition, (shard) => shard.patternResolved(groupId, regex, resolved))
+    await this.resolve(regex, maySee, (resolved) =>
+      this.#runtime.run(partition, (shard) => shard.patternResolved(groupId, regex, resolved)),
+    )
   }
 
   /**

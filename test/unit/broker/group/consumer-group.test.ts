@@ -1,8 +1,10 @@
+import { RE2JS } from 're2js'
 import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { countOf } from '../../../../src/broker/group/assignment.ts'
 import type { BrokerKey } from '../../../../src/config/broker-config.ts'
 import { codeOf } from '../../code-of.ts'
+import { ManualClock } from '../../manual-clock.ts'
 import { CONSUMER_REBALANCE_MS, ConsumerClient, settle } from './consumer-client.ts'
 import { BROKER_ID, GROUP, type GroupWorld, groupWorld } from './group-world.ts'
 
@@ -391,6 +393,24 @@ describe('subscription by pattern', () => {
     await world.clock.advance(1_000)
     await settle(a)
     expect(a.partitions).toBe('orders-eu-0 orders-us-0')
+  })
+
+  it('gets a topic that was created while the member waited for its match', async () => {
+    const world = await worldWith(1)
+    const a = byPattern(world, 'a', 'orders.*')
+    await settle(new ConsumerClient(world, 'b', []))
+    const matches = vi.spyOn(RE2JS.prototype, 'matches').mockImplementationOnce((name) => {
+      world.createTopic('orders-eu', 1)
+      // The refresh after that change runs at once, and finds no pattern yet.
+      ManualClock.prototype.advance.call(world.clock, 1_000)
+      return name === 'orders'
+    })
+    await a.heartbeat()
+    matches.mockRestore()
+    a.regex = null
+    await world.clock.advance(1_000)
+    await settle(a)
+    expect(a.partitions).toBe('orders-0 orders-eu-0')
   })
 
   it('matches internal topics, too, as in Kafka', async () => {
