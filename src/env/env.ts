@@ -370,6 +370,8 @@ export type StartThread = (
 export interface Worker extends Thread {
   /** Sets whether the worker keeps this process alive. At first it does. */
   keepProcessAlive(isKept: boolean): void
+  /** Returns how long it has waited for a processor in all; 0 if the system does not tell. */
+  processorWaitMs?(): number
 }
 
 export interface WorkerOptions {

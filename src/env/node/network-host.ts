@@ -57,7 +57,7 @@ export function openFileLimitOf(limits: string): number | undefined {
 
 const littleEndian = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1
 
-function readIfPresent(path: string): string | undefined {
+export function readIfPresent(path: string): string | undefined {
   try {
     return readFileSync(path, 'latin1')
   } catch (error) {

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { StartWorker } from '../env.ts'
+import { readIfPresent } from './network-host.ts'
 import { closingOf, killChild } from './process-ending.ts'
 import { scriptWords } from './script-words.ts'
 
@@ -58,6 +59,9 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
         else each?.unref?.()
       }
     },
+    // The second figure of Linux is the time on a run queue, in nanoseconds.
+    processorWaitMs: () =>
+      Number(readIfPresent(`/proc/${child.pid}/schedstat`)?.split(' ')[1] ?? 0) / 1e6,
     end,
   }
 }

@@ -7,7 +7,7 @@ import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import type { FromWorker, JobInput, JobKind, JobResult } from './schema-jobs.ts'
 
 export interface WorkerLimits {
-  /** The time for one job, from when a worker takes it. */
+  /** The time for one job, from when a worker takes it, without its waits for a processor. */
   readonly timeMs: number
   readonly heapMegabytes: number
   /** Jobs that wait for a worker, of one client and of all. */
@@ -24,6 +24,8 @@ export const WORKER_LIMITS: WorkerLimits = {
 }
 /** With two workers, one client never delays another. A third is kept for `convert` jobs. */
 const MAX_WORKERS = 2
+/** A job gets no more time for waits that are shorter than this share of its limit. */
+const NEGLIGIBLE_SHARE = 0.1
 /** After this time without a job, a worker gives its memory back. */
 const IDLE_MS = 60_000
 /**
@@ -193,13 +195,20 @@ export class SchemaWorkers {
 
   #send(worker: Slot, task: Task): void {
     const { timeMs } = this.#limits
-    worker.timer?.cancel()
-    worker.timer = this.#clock.after(timeMs, async () => {
+    const waitedMs = () => worker.child.processorWaitMs?.() ?? 0
+    let excusedMs = waitedMs()
+    const expire = async () => {
       // If this process was the one that stalled, the worker's answer is waiting to be read.
       await othersTurn(this.#clock)
       if (worker.task !== task) return
-      this.#abandon(worker, new LimitExceeded(`the limit of ${timeMs} ms`))
-    })
+      // A busy machine must not make a valid schema or record look too costly.
+      const lostMs = waitedMs() - excusedMs
+      excusedMs += lostMs
+      if (lostMs > timeMs * NEGLIGIBLE_SHARE) worker.timer = this.#clock.after(lostMs, expire)
+      else this.#abandon(worker, new LimitExceeded(`the limit of ${timeMs} ms`))
+    }
+    worker.timer?.cancel()
+    worker.timer = this.#clock.after(timeMs, expire)
     worker.child.tell(task.job)
   }
 

@@ -8,6 +8,7 @@ import {
   SchemaWorkers,
   type WorkerLimits,
 } from '../../../../src/services/schemas/schema-workers.ts'
+import { turns } from '../../manual-clock.ts'
 
 const HOUR_MS = 3_600_000
 const ENDLESS = '"endless"'
@@ -22,7 +23,7 @@ const avro = (schema: string): SchemaSource => ({
 /** Real workers, which never get the jobs for `ENDLESS`, and so never answer them. */
 function setUp(limits: Partial<WorkerLimits> = {}) {
   const clock = new ControllableClock(new NodeClock())
-  const counts = { running: 0, endless: 0 }
+  const counts = { running: 0, endless: 0, processorWaitMs: 0 }
   const start: StartWorker = (script, options) => {
     const worker = startWorker(script, options)
     counts.running++
@@ -32,6 +33,7 @@ function setUp(limits: Partial<WorkerLimits> = {}) {
         if (Reflect.get(job, 'source').schema === ENDLESS) counts.endless++
         else worker.tell(job)
       },
+      processorWaitMs: () => counts.processorWaitMs,
       end: () => {
         counts.running--
         worker.end()
@@ -64,6 +66,19 @@ it('refuses a job at the limit of time, and runs the next one', async () => {
   expect(await describe(avro('"long"'), 'a')).toBe('"long"')
   await clock.advance(60_000)
   expect(counts.running, 'an idle worker ends').toBe(0)
+})
+
+it('does not charge a job for the time in which its worker has waited for a processor', async () => {
+  const { clock, counts, describe } = setUp()
+  counts.processorWaitMs = 5 * HOUR_MS
+  const result = describe(avro(ENDLESS), 'a')
+  await expect.poll(() => counts.endless).toBe(1)
+  counts.processorWaitMs += HOUR_MS / 2
+  await clock.advance(HOUR_MS)
+  await turns()
+  expect(counts.running).toBe(1)
+  await clock.advance(HOUR_MS / 2)
+  expect(await result).toBe(`the limit of ${HOUR_MS} ms`)
 })
 
 it('keeps one worker once it has warmed up', async () => {
