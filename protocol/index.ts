@@ -5,6 +5,7 @@ export * from './control-messages.ts'
 export { Phrase, phrased } from './error-phrases.ts'
 export * from './generated/index.ts'
 export { errorCodeOf, KafkaError } from './kafka-error.ts'
+export { encodingsOf, keepEncodings } from './kept-encodings.ts'
 export * from './metadata-records.ts'
 export type * from './mirror-messages.ts'
 export type {

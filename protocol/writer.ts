@@ -1,4 +1,5 @@
 import { type Chunk, inMemory } from './chunk.ts'
+import { encodingsOf } from './kept-encodings.ts'
 import { ZERO_UUID } from './reading.ts'
 
 /** Throws for a value that the version cannot represent: a bug in this program, not in the peer. */
@@ -273,7 +274,7 @@ export class Writer {
     this.#scratch.copyWithin(position, from, to)
   }
 
-  /** The current position in the scratch buffer, for `mayRecur`. */
+  /** The current position in the scratch buffer, for `mayRecur` and `keep`. */
   get position(): number {
     return this.#position
   }
@@ -285,6 +286,26 @@ export class Writer {
   mayRecur(element: object, from: number): void {
     this.#recurring ??= new Map()
     this.#recurring.set(element, [from, this.#position])
+  }
+
+  /** Writes the encoding that `keep` has stored for this element; returns false without one. */
+  kept(element: object, version: number): boolean {
+    const encoding = encodingsOf(element)?.[version]
+    if (encoding !== undefined) this.chunk(encoding)
+    return encoding !== undefined
+  }
+
+  /**
+   * Stores everything written since `from` for later writers, if `keepEncodings` has marked the
+   * element. It must not contain large chunks.
+   */
+  keep(element: object, version: number, from: number): void {
+    const encodings = encodingsOf(element)
+    if (encodings === undefined) return
+    // A buffer from Node's pool would keep 8 KiB alive.
+    const encoding = Buffer.allocUnsafeSlow(this.#position - from)
+    this.#scratch.copy(encoding, 0, from, this.#position)
+    encodings[version] = encoding
   }
 
   /** Starts a tagged field. Everything written until `endTag` is its content. */

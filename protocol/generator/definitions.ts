@@ -50,6 +50,8 @@ export interface Field {
    * copied.
    */
   readonly recurring: boolean
+  /** Our extension: elements that `keepEncodings` has marked are encoded once for all messages. */
+  readonly shared: boolean
 }
 
 export interface Struct {
@@ -103,6 +105,7 @@ export interface FieldJson {
   readonly default?: Default
   readonly ignorable?: boolean
   readonly recurring?: boolean
+  readonly shared?: boolean
   readonly mapKey?: boolean
   readonly fields?: readonly FieldJson[]
 }
@@ -270,6 +273,7 @@ function parseBody(
       default: json.default,
       ignorable: json.ignorable === true,
       recurring: json.recurring === true,
+      shared: json.shared === true,
     }
   }
 

@@ -396,6 +396,7 @@ function elementField(type: FieldType, versions: Range): Field {
     default: undefined,
     ignorable: false,
     recurring: false,
+    shared: false,
   }
 }
 

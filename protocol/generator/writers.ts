@@ -184,7 +184,14 @@ class WriterEmitter {
     const write = () => {
       this.#oneOf(field, scope, 'ArrayLength', `${value}.length`)
       const item = `item${scope.depth}`
-      out.block(`for (const ${item} of ${value})`, () => this.#writeElement(element, item, scope))
+      out.block(`for (const ${item} of ${value})`, () => {
+        if (field.shared) {
+          out.line(`if (writer.kept(${item}, version)) continue`)
+          out.line('const from = writer.position')
+        }
+        this.#writeElement(element, item, scope)
+        if (field.shared) out.line(`writer.keep(${item}, version, from)`)
+      })
     }
     const writeList = field.recurring
       ? () => this.#writeRecurring(field, element, value, scope)

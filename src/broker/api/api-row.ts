@@ -90,10 +90,7 @@ export interface ApiRow<Name extends ApiName> {
    * turns with all others (server/burst-queue.ts).
    */
   readonly bursty?: boolean
-  /**
-   * True if many clients may get the same response object, which must never change: its encoding is
-   * kept with it.
-   */
+  /** True if many clients may get the same response, which `keepEncodings` has marked. */
   readonly repeatsResponses?: boolean
   /**
    * Back-pressure. While this returns a promise, the request and all later ones of the connection

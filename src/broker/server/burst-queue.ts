@@ -1,6 +1,9 @@
+import type { Chunk } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import { STEP_MS, TickQueue } from '../../env/tick-queue.ts'
-import type { Usage } from '../quota/usage.ts'
+
+/** About what a socket takes in a millisecond. */
+const SENT_BYTES_PER_MS = 1024 * 1024
 
 /**
  * Handles requests that thousands of clients send at the same moment. All members of a group join
@@ -14,41 +17,44 @@ export class BurstQueue {
   #waiting = 0
   /** The time spent on handlers that ran at once in this turn of the event loop. */
   #workedMs = 0
+  #sendingMs = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
     this.#steps = new TickQueue(clock)
   }
 
-  /**
-   * Runs a handler, now or later. `usage` is charged for work that is done later; undefined if the
-   * client has no quota.
-   */
-  run<Result>(
-    work: () => Result | Promise<Result>,
-    usage: Usage | undefined,
-  ): Result | Promise<Result> {
+  /** Runs a handler, now or later. */
+  run<Result>(work: () => Result | Promise<Result>): Result | Promise<Result> {
     if (this.#waiting === 0 && this.#workedMs < STEP_MS) return this.#runNow(work)
     this.#waiting++
-    return new Promise((resolve, reject) => {
-      this.#steps.add(() => {
-        this.#waiting--
-        const startMs = this.#clock.monotonicMs()
-        try {
-          resolve(work())
-        } catch (error) {
-          reject(error)
-        }
-        usage?.worked(this.#clock.monotonicMs() - startMs)
-      })
+    return this.#steps.run(() => {
+      this.#waiting--
+      const result = work()
+      this.#steps.charge(this.#takeSendingMs())
+      return result
     })
+  }
+
+  /**
+   * For a running handler: counts the time that its response will take at the end of the turn.
+   * Responses from a cache take no time before that, but gigabytes of them take seconds to send.
+   */
+  willSend(chunks: readonly Chunk[]): void {
+    for (const { length } of chunks) this.#sendingMs += length / SENT_BYTES_PER_MS
+  }
+
+  #takeSendingMs(): number {
+    const ms = this.#sendingMs
+    this.#sendingMs = 0
+    return ms
   }
 
   #runNow<Result>(work: () => Result): Result {
     const startMs = this.#clock.monotonicMs()
     const result = work()
     if (this.#workedMs === 0) this.#clock.endOfTick(this.#endTurn)
-    this.#workedMs += this.#clock.monotonicMs() - startMs
+    this.#workedMs += this.#clock.monotonicMs() - startMs + this.#takeSendingMs()
     return result
   }
 

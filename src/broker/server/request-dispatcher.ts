@@ -22,6 +22,7 @@ import { handleLong, isLong } from './long-request.ts'
 import {
   EncodedResponse,
   encodeResponse,
+  FramedResponse,
   type GivenResponse,
   type Outcome,
 } from './response-encoding.ts'
@@ -143,19 +144,21 @@ export class RequestDispatcher {
     start: number,
     end: number,
   ): GivenResponse | Promise<GivenResponse> {
-    const { header, forwarder, burstQueue, clock } = this.#host
+    const { header, forwarder, clock } = this.#host
     const { apiVersion, usage } = context
     const frameBytes = end - start
     const startedAtMs = usage === undefined ? 0 : clock.monotonicMs()
     const request = entry.readRequest(bytes, header.bodyStart, end, apiVersion)
     const isForwarded = forwarder !== undefined && entry.forwarding !== undefined
+    if (entry.bursty && !isForwarded && !isLong(entry, frameBytes)) {
+      usage?.worked(clock.monotonicMs() - startedAtMs)
+      return this.#handleInBurst(entry, context, request)
+    }
     const response = isForwarded
       ? forwarder.forward(entry, context, request, bytes.subarray(header.bodyStart, end))
       : isLong(entry, frameBytes)
         ? this.#handleLong(entry, context, request, frameBytes)
-        : entry.bursty
-          ? burstQueue.run(() => entry.handle(context, request), usage)
-          : entry.handle(context, request)
+        : entry.handle(context, request)
     if (usage !== undefined) {
       if (entry.apiKey === ApiKey.Produce) usage.produced(frameBytes)
       usage.worked(clock.monotonicMs() - startedAtMs)
@@ -182,6 +185,26 @@ export class RequestDispatcher {
       : entry.errorResponse(request, error)
   }
 
+  /** A response that is ready at once is encoded at once, which counts towards the same turn. */
+  #handleInBurst(
+    entry: ApiEntry,
+    context: RequestContext,
+    request: Requests[ApiName],
+  ): GivenResponse | Promise<GivenResponse> {
+    const { header, burstQueue, clock } = this.#host
+    const { correlationId } = header
+    const { apiVersion, usage } = context
+    return burstQueue.run<GivenResponse>(() => {
+      const startedAtMs = clock.monotonicMs()
+      const response = entry.handle(context, request)
+      usage?.worked(clock.monotonicMs() - startedAtMs)
+      if (response instanceof Promise || this.#isClosed) return response
+      const outcome = this.encode(entry, apiVersion, correlationId, response, usage)
+      if (Array.isArray(outcome)) burstQueue.willSend(outcome)
+      return new FramedResponse(outcome)
+    })
+  }
+
   #handleLong(
     entry: ApiEntry,
     context: RequestContext,
@@ -205,7 +228,8 @@ export class RequestDispatcher {
     response: GivenResponse,
     usage: Usage | undefined,
   ): Outcome {
-    if (usage === undefined) return encodeResponse(entry, version, correlationId, response)
+    if (usage === undefined || response instanceof FramedResponse)
+      return encodeResponse(entry, version, correlationId, response)
     const { clock } = this.#host
     const startedAtMs = clock.monotonicMs()
     const throttleMs = response instanceof EncodedResponse ? response.throttleMs : usage.throttleMs

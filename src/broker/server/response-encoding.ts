@@ -1,4 +1,11 @@
-import { ApiKey, type ApiName, type Chunk, type ResponseDrafts, Writer } from '#protocol'
+import {
+  ApiKey,
+  type ApiName,
+  type Chunk,
+  encodingsOf,
+  type ResponseDrafts,
+  Writer,
+} from '#protocol'
 import {
   beginResponse,
   endResponse,
@@ -18,8 +25,17 @@ export class EncodedResponse {
   }
 }
 
+/** A response that was encoded together with its handling, header included. */
+export class FramedResponse {
+  readonly outcome: Outcome
+
+  constructor(outcome: Outcome) {
+    this.outcome = outcome
+  }
+}
+
 /** What a handler, or the controller that the request was forwarded to, has answered. */
-export type GivenResponse = HandlerResult<ApiName> | EncodedResponse
+export type GivenResponse = HandlerResult<ApiName> | EncodedResponse | FramedResponse
 /** What a connection does for a response: send these chunks, send nothing, or close. */
 export type Outcome = Chunk[] | typeof NO_RESPONSE | typeof CLOSE_CONNECTION
 
@@ -31,10 +47,11 @@ export function encodeResponse(
   throttleMs = 0,
 ): Outcome {
   if (response === NO_RESPONSE || response === CLOSE_CONNECTION) return response
+  if (response instanceof FramedResponse) return response.outcome
   if (entry.repeatsResponses && throttleMs === 0 && !(response instanceof EncodedResponse)) {
     // The body is encoded before the frame is begun, because writers share one scratch buffer.
-    const body = encodedOnce(entry, response, version)
-    return encodeResponse(entry, version, correlationId, new EncodedResponse(body, throttleMs))
+    const body = sharedBody(entry, response, version)
+    if (body) return encodeResponse(entry, version, correlationId, new EncodedResponse(body, 0))
   }
   const headerVersion = responseHeaderVersion(entry, version)
   const writer = beginResponse(headerVersion)
@@ -62,29 +79,19 @@ export function addThrottleTime(
   return throttleTimeMs === 0 ? response : { ...response, throttleTimeMs }
 }
 
-interface Encoded {
-  readonly version: number
-  readonly body: Buffer
-}
-
-/** Latest encoding of each response, for as long as its handler keeps the response. */
-const known = new WeakMap<ResponseDrafts[ApiName], Encoded>()
-
 /**
- * Returns the encoding of a response without its header. Hundreds of clients may get the same
- * response in one turn, and one about thousands of topics takes milliseconds to encode. Only the
- * latest version is kept, since clients of a cluster vary little.
+ * Returns the encoding of a response without its header, or undefined unless many clients share
+ * that response. They then share its bytes too.
  */
-export function encodedOnce(
-  entry: Pick<ApiEntry, 'writeResponse'>,
+function sharedBody(
+  entry: ApiEntry,
   response: ResponseDrafts[ApiName],
   version: number,
-): Buffer {
-  const encoded = known.get(response)
-  if (encoded?.version === version) return encoded.body
+): Buffer | undefined {
+  const encodings = encodingsOf(response)
+  if (encodings === undefined || encodings[version] !== undefined) return encodings?.[version]
   const writer = new Writer()
   entry.writeResponse(writer, response, version)
-  const body = Buffer.concat(writer.finish())
-  known.set(response, { version, body })
-  return body
+  encodings[version] = Buffer.concat(writer.finish())
+  return encodings[version]
 }

@@ -4,7 +4,6 @@ import {
   ErrorCode,
   type MetadataRequest,
   type MetadataRequestTopic,
-  type MetadataResponseDraft,
   ZERO_UUID,
 } from '#protocol'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/acl.ts'
@@ -15,6 +14,7 @@ import {
   OPERATIONS_NOT_REQUESTED,
   TOPIC_OPERATIONS,
 } from '../authorized-operations.ts'
+import { type TopicDraft, withOperations } from '../metadata-topics.ts'
 import type { RequestContext } from '../request-context.ts'
 import {
   type Authorizations,
@@ -25,8 +25,6 @@ import {
   topicName,
   topicRefused,
 } from './authorization.ts'
-
-type MetadataTopic = MetadataResponseDraft['topics'][number]
 
 const { errorCode: TOPIC_REFUSED } = topicRefused
 const FIRST_CREATE_WITH_CONFIGS = 5
@@ -53,10 +51,14 @@ export const topicAuthorizations = {
         : requested.allowed.length === 0
           ? []
           : response.topics
+      const asksForOperations =
+        request.includeTopicAuthorizedOperations || request.includeClusterAuthorizedOperations
+      // The handler's own response has its encoding already.
+      if (isAll && !asksForOperations && visible.length === response.topics.length) return response
       return {
         ...response,
         topics: [
-          ...visible.map((topic) => withOperations(access, topic)),
+          ...visible.map((topic) => withOwnOperations(access, topic)),
           ...refusedTopics(requested.refused),
         ],
         clusterAuthorizedOperations: clusterOperations(
@@ -218,15 +220,15 @@ function mayAskFor(
   return !wouldCreate || mayManageTopic(access, 'CREATE', topic)
 }
 
-function withOperations(access: Access, topic: MetadataTopic): MetadataTopic {
+function withOwnOperations(access: Access, topic: TopicDraft): TopicDraft {
   const all = topic.topicAuthorizedOperations ?? OPERATIONS_NOT_REQUESTED
   if (all === OPERATIONS_NOT_REQUESTED || typeof topic.name !== 'string') return topic
   const operations = allowedOperations(access, TOPIC, topic.name, TOPIC_OPERATIONS)
-  return { ...topic, topicAuthorizedOperations: operations }
+  return withOperations(topic, operations)
 }
 
 /** Returns errors for the refused topics, without revealing the name of one requested by id. */
-function refusedTopics(topics: readonly MetadataRequestTopic[]): MetadataTopic[] {
+function refusedTopics(topics: readonly MetadataRequestTopic[]): TopicDraft[] {
   const byKey = new Map(
     topics.map((topic) => [topic.topicId === ZERO_UUID ? topic.name : topic.topicId, topic]),
   )

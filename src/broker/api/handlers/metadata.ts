@@ -1,15 +1,15 @@
 import {
   ErrorCode,
+  keepEncodings,
   type MetadataRequest,
   type MetadataRequestTopic,
   type MetadataResponseDraft,
   ZERO_UUID,
 } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { isListedAsInternal } from '../../../config/internal-topics.ts'
 import { within } from '../../../env/pause.ts'
 import { MAX_CHANGES_PER_REQUEST } from '../../controller/limits.ts'
-import type { ClusterImage, TopicImage } from '../../metadata/image.ts'
+import type { ClusterImage } from '../../metadata/image.ts'
 import {
   CLUSTER_OPERATIONS,
   OPERATIONS_NOT_REQUESTED,
@@ -18,11 +18,10 @@ import {
 import { controllerForClients, reachableBrokers } from '../broker-endpoints.ts'
 import { departsFor } from '../departs-for.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
+import { type TopicDraft, topicDescriber, viewOf } from '../metadata-topics.ts'
 import { presumesLeaders, withPresumedLeaders } from '../presumed-leaders.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
-import { partitionState, unknownTopicError } from '../topic-description.ts'
-
-type TopicDraft = MetadataResponseDraft['topics'][number]
+import { unknownTopicError } from '../topic-description.ts'
 
 /** Maximum wait for topics created on demand. After that, retrying is better for the client. */
 const CREATION_WAIT_MS = 1_000
@@ -123,7 +122,6 @@ function namesToCreate(
 }
 
 const UNKNOWN = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-const { LISTENER_NOT_FOUND } = ErrorCode
 
 /** Reports whether a topic is requested by id before v12, although v10 has the field. */
 function isMalformed({ name, topicId }: MetadataRequestTopic, apiVersion: number): boolean {
@@ -136,16 +134,15 @@ function malformed({ name, topicId }: MetadataRequestTopic): TopicDraft {
 
 function allTopics(context: RequestContext, request: MetadataRequest): MetadataResponseDraft {
   const image = context.broker.metadata.current
-  const { advertised, listenerName } = context.caller
+  const { advertised } = context.caller
   const operations = topicOperations(context, request)
   // All versions share the same object; the writer skips fields that a version does not have.
-  const key = `${listenerName}/${advertised.host}:${advertised.port}/${operations}/${clusterOperations(context, request)}/${knowsListenerErrors(context)}`
+  const key = `${viewOf(context)}/${advertised.host}:${advertised.port}/${operations}/${clusterOperations(context, request)}`
   const responses = getOrMake(responsesOfImages, image, () => new Map())
   if (responses.size > MAX_RESPONSES_OF_IMAGE) responses.clear()
   return getOrMake(responses, key, () => {
-    const topics = [...image.topicsByName.values()]
-    const drafts = topics.map((topic) => topicDraft(context, topic, operations))
-    return reply(context, request, drafts)
+    const topics = [...image.topicsByName.values()].map(topicDescriber(context, operations))
+    return keepEncodings(reply(context, request, topics))
   })
 }
 
@@ -155,7 +152,7 @@ function describe(
   topics: readonly MetadataRequestTopic[],
 ): TopicDraft[] {
   const image = context.broker.metadata.current
-  const operations = topicOperations(context, request)
+  const draftOf = topicDescriber(context, topicOperations(context, request))
   const drafts = new Map<string, TopicDraft>()
   for (const topic of topics) {
     const { topicId } = topic
@@ -164,10 +161,7 @@ function describe(
     const key = name ?? topicId
     if (drafts.has(key)) continue
     const found = name === null ? image.topicsById.get(topicId) : image.topicsByName.get(name)
-    drafts.set(
-      key,
-      found === undefined ? unknownTopic(name, topicId) : topicDraft(context, found, operations),
-    )
+    drafts.set(key, found === undefined ? unknownTopic(name, topicId) : draftOf(found))
   }
   return [...drafts.values()]
 }
@@ -175,26 +169,6 @@ function describe(
 function unknownTopic(name: string | null, topicId: string): TopicDraft {
   if (name !== null) return { errorCode: unknownTopicError(name), name, partitions: [] }
   return { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, name: null, topicId, partitions: [] }
-}
-
-function topicDraft(context: RequestContext, topic: TopicImage, operations: number): TopicDraft {
-  const image = context.broker.metadata.current
-  return {
-    errorCode: ErrorCode.NONE,
-    name: topic.name,
-    topicId: topic.topicId,
-    isInternal: isListedAsInternal(topic.name),
-    partitions: topic.partitions.map((partition, index) => {
-      const state = partitionState(context, image, partition, index)
-      const isUnknown = state.errorCode === LISTENER_NOT_FOUND && !knowsListenerErrors(context)
-      return isUnknown ? { ...state, errorCode: ErrorCode.LEADER_NOT_AVAILABLE } : state
-    }),
-    topicAuthorizedOperations: operations,
-  }
-}
-
-function knowsListenerErrors({ apiVersion }: RequestContext): boolean {
-  return apiVersion >= 6
 }
 
 function topicOperations(context: RequestContext, request: MetadataRequest): number {
