@@ -2,6 +2,7 @@ import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import type { Clock, Scheduler, Timer } from '../env.ts'
 import { LoopScheduler } from '../scheduler.ts'
+import { acceptBursts } from './accept-bursts.ts'
 
 /**
  * The timer functions are captured when the module loads, because test frameworks replace them
@@ -22,12 +23,13 @@ export function machineNow(): number {
  * one, logs write and the fetches that this wakes read. Both produce responses through promises,
  * whose callbacks run between the two calls, and in the second one these responses are sent in the
  * same turn. Callbacks added later run in the next turn, so work that yields through `endOfTick`
- * lets I/O run in between.
+ * lets I/O run in between. All of them wait for a burst of new connections (accept-bursts.ts).
  */
 export class NodeClock implements Clock {
   #runs: (() => void)[] = []
   #spare: (() => void)[] = []
   #scheduled = false
+  #isPostponed = false
 
   now(): number {
     return Date.now()
@@ -53,16 +55,29 @@ export class NodeClock implements Clock {
   }
 
   #beginTurn(): void {
+    setImmediate(this.#turnUnlessPostponed)
+    setImmediate(this.#restOfTurn)
+  }
+
+  readonly #turnUnlessPostponed = (): void => {
+    this.#isPostponed = acceptBursts.postpones(this.#beginPostponedTurn)
+    if (!this.#isPostponed) this.#turn()
+  }
+
+  /** This turn runs even if the next burst has begun by then. */
+  readonly #beginPostponedTurn = (): void => {
     setImmediate(this.#turn)
     setImmediate(this.#restOfTurn)
   }
 
   readonly #turn = (): void => {
+    this.#isPostponed = false
     this.#runAll()
     this.#runAll()
   }
 
   readonly #restOfTurn = (): void => {
+    if (this.#isPostponed) return
     this.#runAll()
     this.#scheduled = this.#runs.length > 0
     if (this.#scheduled) this.#beginTurn()

@@ -10,6 +10,7 @@ import {
   TlsError,
   type TlsServerSettings,
 } from '../env.ts'
+import { acceptBursts } from './accept-bursts.ts'
 import type { EarlyPorts } from './early-ports.ts'
 import { keepFreedMemory } from './freed-memory.ts'
 import { HostNames } from './host-names.ts'
@@ -64,7 +65,12 @@ export class NodeNetwork implements Network {
     const open = early ?? (await TcpPort.open(host, port))
     if (open.missed !== undefined) warnOfMissed(open.missed, this.#logger)
     keepFreedMemory()
-    open.accept(accepted, (error) => {
+    // A port cannot tell this itself: an early one comes from a bundle with its own copies.
+    const inBurst = (socket: net.Socket) => {
+      acceptBursts.accepted()
+      accepted(socket)
+    }
+    open.accept(inBurst, (error) => {
       this.#logger.warn({ err: error, host, port }, 'a connection could not be accepted')
     })
     return new NodeListener(open, renewTls)

@@ -7,6 +7,7 @@ import {
   TlsError,
   type TlsServerSettings,
 } from '../env.ts'
+import { acceptBursts } from './accept-bursts.ts'
 import type { Admission } from './http-admission.ts'
 import type { Http2Connections } from './http2-connections.ts'
 import { addressesOf } from './network.ts'
@@ -87,6 +88,7 @@ class SharedPort implements Entrance {
     // Node's server starts to watch the time limits of requests on this event.
     this.server.once('listening', () => http1.emit('listening'))
     this.server.on('connection', (socket) => {
+      acceptBursts.accepted()
       sockets.add(socket.on('close', forget))
       this.#awaitFirstBytes(socket, false)
     })
