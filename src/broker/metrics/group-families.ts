@@ -27,6 +27,8 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
   }
   const backlog = await broker.backlogs.of(table.positions)
   const { offset, lag, records, seconds } = table.columns(backlog, broker.clock.now())
+  const isPerPartition = broker.config.get('ottla.metrics.per.partition.enable')
+  const perPartition = (column: typeof lag) => (isPerPartition ? table.perPartition(column) : [])
   return [
     gauge(
       'kafka_coordinator_group_groupmetadatamanager_numgroups',
@@ -34,12 +36,8 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
       [{ value: listed.length }],
     ),
     gauge('kafka_consumergroup_members', 'Members of the group.', members),
-    gauge('kafka_consumergroup_current_offset', 'Committed offset.', table.perPartition(offset)),
-    gauge(
-      'kafka_consumergroup_lag',
-      'Records behind the committed offset.',
-      table.perPartition(lag),
-    ),
+    gauge('kafka_consumergroup_current_offset', 'Committed offset.', perPartition(offset)),
+    gauge('kafka_consumergroup_lag', 'Records behind the committed offset.', perPartition(lag)),
     gauge('kafka_consumergroup_current_offset_sum', 'The same per topic.', table.sums(offset)),
     gauge('kafka_consumergroup_lag_sum', 'The same per topic.', table.sums(lag)),
     gauge(

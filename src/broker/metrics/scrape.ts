@@ -28,10 +28,12 @@ export async function scrape(
   times: RequestTimes,
   figures: () => ProcessFigures,
 ): Promise<AsyncIterable<string>> {
+  const isPerPartition = context.config.get('ottla.metrics.per.partition.enable')
+  const isOfNode = ({ name }: Family) => name.startsWith('kafka_server_replicamanager_')
   const families = [
     ...clusterFamilies(context),
     ...quorumFamilies(context),
-    ...partitionFamilies(context),
+    ...partitionFamilies(context).filter((family) => isPerPartition || isOfNode(family)),
     ...directoryFamilies(context),
     ...transactionFamilies(context),
     ...tieredFamilies(context),

@@ -81,6 +81,12 @@ export const brokerOnlyKeys = {
     max: 65_535,
     doc: 'Port for Prometheus metrics (/metrics) and probes (/livez, /readyz), on the address of the first listener; 0 for any free port. Unset: no metrics.',
   },
+  'ottla.metrics.per.partition.enable': {
+    type: 'boolean',
+    scope: 'node',
+    default: true,
+    doc: 'Whether /metrics has the 18 series of each partition, and the offset and lag of each group in each partition. Turn it off with many thousands of partitions.',
+  },
   'ottla.schema.registry.port': {
     type: 'int',
     scope: 'node',

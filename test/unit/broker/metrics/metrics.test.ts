@@ -30,7 +30,7 @@ import { GatedDisk } from '../replica/gated-disk.ts'
 import { batchOf, World } from '../replica/world.ts'
 
 /** A broker with its metrics port, and a client. */
-async function measured() {
+async function measured(settings: Record<string, string> = {}) {
   const metrics = new MetricsPort(0, new NodeClock(), () => ({
     idleShare: 0.75,
     cpuSeconds: 1.5,
@@ -44,6 +44,7 @@ async function measured() {
     listeners: 'PLAINTEXT://127.0.0.1:0',
     'ottla.storage': 'memory',
     'offsets.topic.num.partitions': '1',
+    ...settings,
   }
   const logger = quietLogger
   const broker = await Broker.start({
@@ -83,6 +84,30 @@ async function measured() {
 const BILLING = { groupId: 'billing', maxWaitTimeInMs: 50 }
 
 describe('metrics', () => {
+  it.each([
+    ['true', 20],
+    ['false', 0],
+  ])(
+    'with ottla.metrics.per.partition.enable=%s have %i series of a partition',
+    async (value, count) => {
+      const { url, kafka } = await measured({ 'ottla.metrics.per.partition.enable': value })
+      const admin = await connected(kafka.admin())
+      await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 1 }], timeout: 30_000 })
+      const consumer = await connected(kafka.consumer(BILLING))
+      await consumer.subscribe({ topic: 'orders' })
+      await consumer.run({ autoCommit: false, eachBatch: () => Promise.resolve() })
+      await consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '0' }])
+      await consumer.disconnect()
+      const lines = (await (await fetch(url)).text()).split('\n')
+      expect(lines.filter((line) => line.includes('topic="orders",partition='))).toHaveLength(count)
+      expect(lines).toContain(
+        'kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"} 0',
+      )
+      expect(lines).toContain('kafka_server_replicamanager_underreplicatedpartitions 0')
+      expect(lines).toContain('kafka_server_replicamanager_underminisrpartitioncount 0')
+    },
+  )
+
   it('describe topics, groups and requests', async () => {
     const { url, kafka } = await measured()
     const admin = await connected(kafka.admin())
