@@ -14,7 +14,6 @@ import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { goProgram } from '../compat-tests/runner/toolchains.ts'
 import { until } from '../compat-tests/servers/until.ts'
-import { clusterClient } from '../test/cluster-client.ts'
 import { parseContender, startContender } from './contenders.ts'
 import {
   AUTHORIZER,
@@ -22,6 +21,7 @@ import {
   createHiddenTopic,
   createTopics,
   LIMIT_MS,
+  patientClient,
   topicNames,
 } from './crowd.ts'
 import { pause, printLine, processorMs, residentMegabytes } from './measuring.ts'
@@ -55,7 +55,7 @@ if (contender.command === undefined) throw new Error('--contender must begin wit
 const program = goProgram('fleet', '../bench/clients/fleet')
 const settings = { 'min.insync.replicas': '2', ...AUTHORIZER, ...contender.settings }
 const cluster = await startContender({ ...contender, settings }, 3, { hasMetrics: true })
-const admin = await clusterClient(cluster.address, { timeoutMs: LIMIT_MS })
+const admin = await patientClient(cluster.address)
 const topics = topicNames('team-', Math.ceil(partitions / TOPIC_PARTITIONS))
 const running = new Set(cluster.nodes)
 const scrapes = { count: 0, failed: 0, longestMs: 0, megabytes: 0 }

@@ -1,9 +1,8 @@
 // The rows of `npm run bench:kafka` with thousands of idle partitions or of clients.
 import { until } from '../compat-tests/servers/until.ts'
 import type { KafkaClient } from '../src/client/kafka-client.ts'
-import { clusterClient } from '../test/cluster-client.ts'
 import { type Cluster, type Contender, startContender } from './contenders.ts'
-import { AUTHORIZER, createHiddenTopic, createTopics, LIMIT_MS, topicNames } from './crowd.ts'
+import { AUTHORIZER, createHiddenTopic, createTopics, patientClient, topicNames } from './crowd.ts'
 import { franzGo } from './kafka-rows.ts'
 import { median, pause, processorMs } from './measuring.ts'
 import type { Client, OrderClients, Sent } from './order-clients.ts'
@@ -56,7 +55,7 @@ export const crowdRows: readonly CrowdRow[] = [
 export async function measureCrowd(row: CrowdRow, contender: Contender, means: Means) {
   const settings = { ...row.settings, ...contender.settings }
   const cluster = await startContender({ ...contender, settings }, row.nodes)
-  const client = await clusterClient(cluster.address, { timeoutMs: LIMIT_MS })
+  const client = await patientClient(cluster.address)
   try {
     await until('all nodes serve', async () => (await client.nodes()).length === row.nodes)
     await createTopics(client, [TOPIC], 1)

@@ -4,6 +4,7 @@ import { until } from '../compat-tests/servers/until.ts'
 import { throwIfError } from '../src/client/broker-error.ts'
 import type { KafkaClient } from '../src/client/kafka-client.ts'
 import { Operation, PatternType, Permission, ResourceType } from '../src/security/acls/acl.ts'
+import { clusterClient } from '../test/cluster-client.ts'
 
 export const LIMIT_MS = 600_000
 const PARTITIONS_PER_REQUEST = 1_000
@@ -13,6 +14,10 @@ export const AUTHORIZER = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'allow.everyone.if.no.acl.found': 'true',
 }
+
+/** Returns a client that waits while a node creates thousands of partitions. */
+export const patientClient = (address: string) =>
+  clusterClient(address, { timeoutMs: LIMIT_MS, login: { 'request.timeout.ms': `${LIMIT_MS}` } })
 
 /** Creates topics with a replica on each node, and waits until all their partitions are served. */
 export async function createTopics(
