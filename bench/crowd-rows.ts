@@ -53,7 +53,12 @@ export const crowdRows: readonly CrowdRow[] = [
 ]
 
 export async function measureCrowd(row: CrowdRow, contender: Contender, means: Means) {
-  const settings = { ...row.settings, ...contender.settings }
+  // The other rows check retention each second. These have the default of both brokers.
+  const settings = {
+    'log.retention.check.interval.ms': '300000',
+    ...row.settings,
+    ...contender.settings,
+  }
   const cluster = await startContender({ ...contender, settings }, row.nodes)
   const client = await patientClient(cluster.address)
   try {

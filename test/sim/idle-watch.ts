@@ -46,7 +46,7 @@ function newsOf(idle: IdlePartition, partition: Partition, replicas: ReplicaMana
       ? factsOfLeader(idle, partition, replicas)
       : idle instanceof FollowedPartition
         ? factsOfFollower(idle, partition)
-        : {}
+        : { 'a follower that can lag': partition.leaderState.remote?.isSettled === false }
   return Object.entries(facts).find(([, isNews]) => isNews)?.[0]
 }
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { Log } from '../../src/broker/log/log.ts'
-import { Partition } from '../../src/broker/replica/partition.ts'
+import { FetchSession } from '../../src/broker/replica/fetch/fetch-session.ts'
 import { Run } from './failover-run.ts'
 
 const SECONDS = 10
@@ -35,13 +35,13 @@ describe('an idle node', () => {
     expect(wakeUps / SECONDS).toBeLessThan(5)
   })
 
-  it('reads a partition once for each fetch of a follower', async () => {
+  it('reads no partition for the fetches of its followers', async () => {
     const run = await idleRun()
-    const fetches = vi.spyOn(Partition.prototype, 'fetchedBy')
+    const fetches = vi.spyOn(FetchSession.prototype, 'begin')
     const reads = vi.spyOn(Log.prototype, 'endOffsetForEpoch')
     await run.pass(1_000 * SECONDS)
-    expect(reads).toHaveBeenCalled()
-    expect(reads.mock.calls.length).toBeLessThanOrEqual(fetches.mock.calls.length)
+    expect(fetches).toHaveBeenCalled()
+    expect(reads).not.toHaveBeenCalled()
   })
 
   it('does not look at its logs to see whether the disk hangs', async () => {

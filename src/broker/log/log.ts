@@ -184,14 +184,14 @@ export class Log {
   /** Sets the owner of the partition. Until then, retention and compaction leave the log alone. */
   attach(owner: LogOwner): void {
     this.#owner = owner
-    this.#parts.home.activeLogs?.add(this)
+    this.#parts.home.progressed?.(this)
     this.#trimmer.doubtStart()
     this.reviewKeyIndex()
   }
 
   /** Tells the index and the owner that an offset of the log has changed. */
   progressed(): void {
-    this.#parts.home.activeLogs?.add(this)
+    this.#parts.home.progressed?.(this)
     this.#keys.index?.review()
     this.#owner.onProgress()
   }

@@ -4,7 +4,6 @@ import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import { recoveryTimeoutMs } from '../../config/recovery-timeout.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
-import { coalescedMs } from '../../env/coalescing.ts'
 import type { Clock, Logger, Random, Timer } from '../../env/env.ts'
 import { TruncatedRecords } from '../log/deletion/truncated-records.ts'
 import type { FlushPolicy, Log } from '../log/log.ts'
@@ -19,7 +18,8 @@ import type { ConnectToLeader } from './follower/leader-endpoint.ts'
 import { ComparisonWaits } from './leader/comparison-waits.ts'
 import type { PartitionAlterations } from './leader/isr-changes.ts'
 import { IsrChanges } from './leader/isr-changes.ts'
-import { type FollowerReports, SilentFollowers } from './leader/silent-followers.ts'
+import { LagChecks } from './leader/lag-checks.ts'
+import type { FollowerReports } from './leader/silent-followers.ts'
 import { handOverUnopened } from './leader/unopened-leader.ts'
 import { askForUnusedEpoch, hasUsedEpoch } from './leader/used-epoch.ts'
 import { Partition } from './partition.ts'
@@ -32,9 +32,6 @@ import { RoleChanges } from './role-changes.ts'
  * too many open files.
  */
 const OPEN_AGAIN_MS = 10_000
-/** The interval of the check for lagging followers, at most half of `replica.lag.time.max.ms`. */
-const LAG_CHECK_MS = 1_000
-const MIN_LAG_CHECK_MS = 10
 /** A follower that is silent for this many fetch waits may have stopped following. */
 const FETCH_PAUSES = 3
 /**
@@ -103,9 +100,7 @@ export class HostedTopics {
   readonly #folders: FolderQueue
   readonly #replication: Replication
   readonly #roleChanges: RoleChanges
-  readonly #silentFollowers: SilentFollowers | undefined
-  /** The timer of the check for lagging followers, set while a led partition has followers. */
-  #lagCheck: Timer | undefined
+  readonly #lagChecks: LagChecks
   /** The timer that retries the logs that could not be opened, if there are any. */
   #openAgain: Timer | undefined
   /** See `Replication.othersDueMs`. Undefined until the logs of the start are open. */
@@ -163,8 +158,7 @@ export class HostedTopics {
       random: options.random,
       isAlone: isAlone(config),
     }
-    const { followerReports: reports } = options
-    this.#silentFollowers = reports && new SilentFollowers(this.#replication, reports)
+    this.#lagChecks = new LagChecks(this.#replication, options.followerReports)
     this.fetchers = new FollowerFetchers({
       clock,
       logger,
@@ -225,7 +219,7 @@ export class HostedTopics {
 
   stop(): void {
     this.isStopped = true
-    this.#lagCheck?.cancel()
+    this.#lagChecks.stop()
     this.#openAgain?.cancel()
     this.fetchers.stop()
     this.#replication.isrChanges.stop()
@@ -311,7 +305,7 @@ export class HostedTopics {
       this.fetchers.unfollow(partition)
       partition.lead(image)
       if (!hasSameRole) this.comparisons.add(partition)
-      if (partition.hasFollowers) this.#checkLag()
+      if (partition.hasFollowers) this.#lagChecks.add(partition)
     } else if (leaderId === -1) {
       this.fetchers.unfollow(partition)
       partition.resign(leaderEpoch)
@@ -319,25 +313,6 @@ export class HostedTopics {
       partition.follow(image)
       this.fetchers.follow(partition)
     }
-  }
-
-  /** Starts the periodic check for lagging followers. */
-  #checkLag(maySkip = true): void {
-    if (this.#lagCheck !== undefined || this.isStopped) return
-    const { clock } = this.#options
-    const halfMs = this.#replication.lagTimeMaxMs() / 2
-    const delayMs = coalescedMs(clock, Math.max(MIN_LAG_CHECK_MS, Math.min(halfMs, LAG_CHECK_MS)))
-    const lateMs = clock.monotonicMs() + delayMs + halfMs
-    this.#lagCheck = clock.after(delayMs, () => {
-      this.#lagCheck = undefined
-      // After a long pause of this process, one check is skipped: the followers' fetches are
-      // unread.
-      if (maySkip && clock.monotonicMs() > lateMs) return this.#checkLag(false)
-      const led = [...this.partitions()].filter(({ hasFollowers }) => hasFollowers)
-      this.#silentFollowers?.check(led, delayMs)
-      for (const partition of led) partition.lookAfterFollowers()
-      if (led.length > 0) this.#checkLag()
-    })
   }
 
   /** Removes a replica that a reassignment has moved away, once the others have caught up. */

@@ -2,6 +2,7 @@ import type { Clock } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { storageError } from '../disk-errors.ts'
 import type { Log } from '../log.ts'
+import { folderName } from '../segments/file-names.ts'
 import { SerialQueue } from '../serial-queue.ts'
 import { type Checkpoints, CLEANED, HIGH_WATERMARKS } from './checkpoints.ts'
 
@@ -11,6 +12,8 @@ export class CheckpointWriter {
   hasUnlisted = false
   /** Folders without a log that the checkpoints on disk may still list. */
   readonly gone = new Set<string>()
+  /** The logs whose high watermarks may have changed since they were noted. */
+  readonly progressed = new Set<Log>()
   readonly #turns = new SerialQueue()
   /** The write of all checkpoints that has yet to begin. */
   #nextWrite: Promise<void> | undefined
@@ -36,7 +39,7 @@ export class CheckpointWriter {
   writeHighWatermarks(): Promise<void> {
     return this.#turns.run(async () => {
       if (this.#isOffline()) return
-      await this.#noteHighWatermarks()
+      await this.#noteHighWatermarks(this.progressed)
       if (!this.#hasNewHighWatermarks) return
       if (this.hasUnlisted) await this.#writeBounds()
       await this.#storeHighWatermarks()
@@ -48,11 +51,16 @@ export class CheckpointWriter {
     this.#hasNewHighWatermarks = false
   }
 
-  async #noteHighWatermarks(): Promise<void> {
+  async #noteHighWatermarks(logs: Iterable<Log>): Promise<void> {
     const budget = new TimeBudget(this.#clock)
-    for (const [folder, log] of this.#logs) {
+    for (const log of [...logs]) {
+      const folder = folderName(log.topic, log.partition)
       const highWatermark = log.durableHighWatermark
-      if (this.#checkpoints().highWatermarks.get(folder) !== highWatermark) {
+      const isListed = this.#logs.get(folder) === log
+      // The high watermark cannot move on before the log does.
+      if (!isListed || highWatermark === log.logEndOffset) this.progressed.delete(log)
+      else this.progressed.add(log)
+      if (isListed && this.#checkpoints().highWatermarks.get(folder) !== highWatermark) {
         this.#checkpoints().highWatermarks.set(folder, highWatermark)
         this.#hasNewHighWatermarks = true
       }
@@ -71,7 +79,7 @@ export class CheckpointWriter {
     if (this.#isOffline()) throw storageError()
     const gone = [...this.gone]
     await this.#writeBounds()
-    await this.#noteHighWatermarks()
+    await this.#noteHighWatermarks(this.#logs.values())
     await this.#storeHighWatermarks()
     await this.#checkpoints().storeOffsets(CLEANED, new TimeBudget(this.#clock))
     for (const folder of gone) this.gone.delete(folder)

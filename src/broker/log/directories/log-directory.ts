@@ -147,6 +147,7 @@ export class LogDirectory implements LogHome {
   add(log: Log): void {
     const folder = folderName(log.topic, log.partition)
     this.logs.set(folder, log)
+    this.writer.progressed.add(log)
     // Kafka does not checkpoint a log start that equals the base offset of the first segment.
     const { localLogStartOffset } = log
     if (localLogStartOffset > 0) this.checkpoints.logStarts.set(folder, localLogStartOffset)
@@ -177,6 +178,11 @@ export class LogDirectory implements LogHome {
   }
 
   // LogHome.
+
+  progressed(log: Log): void {
+    this.activeLogs.add(log)
+    this.writer.progressed.add(log)
+  }
 
   async persistLogStart(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)

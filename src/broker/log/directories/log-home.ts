@@ -19,8 +19,10 @@ export interface LogHome {
   readonly wal?: WriteAheadLog | undefined
   /** The ids of leader epochs. The metadata log has them in its records instead. */
   readonly epochIds?: EpochIdFile
-  /** A log adds itself here when it gets an owner, appends, writes or syncs. */
+  /** A log adds itself here when it appends. */
   readonly activeLogs?: { add(log: CheckpointedLog): void }
+  /** Called when a log gets an owner, and when one of its offsets has changed. */
+  progressed?(log: CheckpointedLog): void
   /** The free space of the directory. A standalone log keeps no reserve. */
   readonly space?: FreeSpace
   /** Resolves once `offset` is durable as the local log start offset. */

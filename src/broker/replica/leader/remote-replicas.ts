@@ -226,6 +226,8 @@ export class RemoteReplicas {
   fetched(follower: FollowerState, identity: FollowerIdentity, offsets: FollowerOffsets): void {
     const { log } = this.#partition
     const nowMs = this.#replication.clock.monotonicMs()
+    // A follower that goes back can lag again.
+    if (offsets.durableOffset < follower.durableOffset) this.#partition.changes.changed()
     follower.brokerEpoch = identity.brokerEpoch
     follower.fetched(offsets, log.writtenOffset, nowMs)
     // A follower that heals names no log start. The high watermark must not wait for it.
@@ -320,6 +322,20 @@ export class RemoteReplicas {
       follower.durableOffset >= leaderEpochStartOffset &&
       follower.logStartOffset >= log.logStartOffset &&
       this.#isEligible(follower)
+    )
+  }
+
+  /** True if the ISR has the whole log, which is sound and committed. Time does not change that. */
+  get isSettled(): boolean {
+    const { log, highWatermark, isComparing } = this.#partition
+    if (isComparing || this.hasYielded || log.failed !== undefined || log.damage.length > 0)
+      return false
+    return (
+      highWatermark === log.writtenOffset &&
+      this.#followers.every(
+        ({ brokerId, durableOffset }) =>
+          durableOffset === highWatermark || !this.#committed.includes(brokerId),
+      )
     )
   }
 

@@ -1,5 +1,6 @@
 import type { Partition } from '../partition.ts'
 import type { Replication } from '../replication.ts'
+import type { FollowerState } from './follower-state.ts'
 
 /**
  * How much longer than its session a follower must be silent before the leader hands over. A
@@ -30,6 +31,8 @@ export class SilentFollowers {
    * that a pause of this process is not blamed on followers.
    */
   #silentMs = new Map<number, number>()
+  /** For each follower, its state in a partition that it has fetched lately. */
+  readonly #latest = new Map<number, FollowerState>()
   #checkedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(replication: Replication, reports: FollowerReports) {
@@ -37,20 +40,16 @@ export class SilentFollowers {
     this.#reports = reports
   }
 
-  /** Must be called every `intervalMs`, with the partitions that have followers. */
-  check(led: readonly Partition[], intervalMs: number): void {
-    const { clock, isInTouch, eligibleEpoch, events } = this.#replication
-    const [heard, silent] = [new Set<number>(), new Map<number, number>()]
-    for (const { leaderState } of led) {
-      for (const { brokerId, fetchedMs } of leaderState.remote?.followers ?? []) {
-        if (fetchedMs >= this.#checkedAtMs && Number.isFinite(fetchedMs)) heard.add(brokerId)
-        else silent.set(brokerId, (this.#silentMs.get(brokerId) ?? 0) + intervalMs)
-      }
-    }
-    // A broker that fetches any partition can reach this one. One that is fenced may be dead.
-    for (const id of silent.keys()) {
-      if (heard.has(id) || eligibleEpoch(id) === undefined || !isInTouch()) silent.delete(id)
-    }
+  /**
+   * Must be called every `intervalMs`. `changed` has at least the partitions whose followers have
+   * changed since. The others are looked at only if a follower seems to be silent.
+   */
+  check(changed: readonly Partition[], all: () => readonly Partition[], intervalMs: number): void {
+    const { clock, events } = this.#replication
+    const isSuspect = this.#silentOf(changed, intervalMs).size > 0
+    if (isSuspect) this.#latest.clear()
+    const led = isSuspect ? all() : []
+    const silent = this.#silentOf(led, intervalMs)
     this.#silentMs = silent
     this.#checkedAtMs = clock.monotonicMs()
     if (silent.size === 0) return
@@ -68,5 +67,26 @@ export class SilentFollowers {
         'followers cannot reach this leader, so it hands over; records that only it has (acks=1) are lost. Check its advertised address and the network',
       )
     }
+  }
+
+  /** Returns how long the followers have been silent that have fetched nothing since the last check. */
+  #silentOf(led: readonly Partition[], intervalMs: number): Map<number, number> {
+    const { isInTouch, eligibleEpoch } = this.#replication
+    for (const { leaderState } of led) {
+      for (const follower of leaderState.remote?.followers ?? []) {
+        const known = this.#latest.get(follower.brokerId)
+        if (known === undefined || follower.fetchedMs > known.fetchedMs) {
+          this.#latest.set(follower.brokerId, follower)
+        }
+      }
+    }
+    const silent = new Map<number, number>()
+    for (const [id, { fetchedMs }] of this.#latest) {
+      // A broker that fetches any partition can reach this one. One that is fenced may be dead.
+      const isHeard = fetchedMs >= this.#checkedAtMs && Number.isFinite(fetchedMs)
+      if (isHeard || eligibleEpoch(id) === undefined || !isInTouch()) continue
+      silent.set(id, (this.#silentMs.get(id) ?? 0) + intervalMs)
+    }
+    return silent
   }
 }

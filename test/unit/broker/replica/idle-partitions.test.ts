@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { ErrorCode, type FetchRequestDraft } from '#protocol'
 import { fetch } from '../../../../src/broker/api/handlers/fetch.ts'
+import { Log } from '../../../../src/broker/log/log.ts'
 import { FollowedPartition } from '../../../../src/broker/replica/follower/followed-partition.ts'
 import { Partition } from '../../../../src/broker/replica/partition.ts'
 import { Authorizer } from '../../../../src/security/acls/authorizer.ts'
@@ -15,14 +16,17 @@ const LAG_MS = 10_000
 
 afterEach(() => void vi.restoreAllMocks())
 
-/** Returns a function that counts the looks of leaders and of followers at the topic `idle`. */
+/** Returns a function that counts how often fetches and periodic checks look at the topic `idle`. */
 function countLooks(): () => number {
   const leader = vi.spyOn(Partition.prototype, 'refusal')
+  const lagCheck = vi.spyOn(Partition.prototype, 'lookAfterFollowers')
+  const checkpoint = vi.spyOn(Log.prototype, 'durableHighWatermark', 'get')
   const follower = vi.spyOn(FollowedPartition.prototype, 'mayBeThrottled')
   return () =>
-    [...leader.mock.contexts, ...follower.mock.contexts.map((it) => it.partition)].filter(
-      ({ topic }) => topic === 'idle',
-    ).length
+    [
+      ...[leader, lagCheck, checkpoint].flatMap(({ mock }) => mock.contexts),
+      ...follower.mock.contexts.map((it) => it.partition),
+    ].filter(({ topic }) => topic === 'idle').length
 }
 
 describe('a consumer with a fetch session', () => {
@@ -122,7 +126,7 @@ describe('three replicas', () => {
     cluster.controller.create('idle', Array(count).fill([1, 2, 3]))
     const isIdle = () => [...(cluster.node(1).find('idle', count - 1)?.changes.idle ?? [])].length
     await cluster.until(() => isIdle() === 2 && cluster.isInSync('busy'), 'all are idle')
-    await cluster.pass(2_000)
+    await cluster.pass(6_000)
     const inSync = () => cluster.controller.partition('idle').inSyncReplicas
     return { cluster, inSync }
   }
@@ -134,7 +138,7 @@ describe('three replicas', () => {
       const { errorCode } = await cluster.finish(cluster.node(1).produce('busy', ['x']), 'append')
       expect(errorCode).toBe(ErrorCode.NONE)
     }
-    await cluster.pass(2_000)
+    await cluster.pass(6_000)
     expect(looks()).toBe(0)
     await cluster.finish(cluster.node(1).produce('idle', ['x'], count - 1), 'append')
     expect(looks()).toBeGreaterThan(0)
