@@ -17,11 +17,13 @@ export function segmentsOn({ disk }: SimBroker, path: RegExp): Buffer[] {
 
 /** Returns the committed values that a running replica has on its disk, by offset. */
 function committedOn(node: SimBroker, partition: Partition): Map<number, string> {
-  const { highWatermark } = node.replicaOf(partition)!
+  const { highWatermark, log } = node.replicaOf(partition)!
   const folder = new RegExp(`/${partition.topic}-${partition.index}/`)
   const batches = segmentsOn(node, folder).flatMap((bytes) => [...batchesOf(bytes)])
   const entries = batches.map((batch) => [baseOffsetOf(batch, 0), valuesIn(batch).join()] as const)
-  return new Map(entries.filter(([offset, value]) => offset < highWatermark && value !== ''))
+  // A segment may still have records that are deleted.
+  const isServed = (offset: number) => log.logStartOffset <= offset && offset < highWatermark
+  return new Map(entries.filter(([offset, value]) => isServed(offset) && value !== ''))
 }
 
 /** Throws if a leader and a follower both count it as in sync, and their committed records differ. */

@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { DiskError } from '../../env/env.ts'
-import type { EpochId } from '../log/checkpoints/epoch-ids.ts'
+import { type EpochId, SHARED_END_IN_DOUBT } from '../log/checkpoints/epoch-ids.ts'
 import { CopyReason, epochBeforeOffset, hasRecordBefore } from '../log/compaction-bounds.ts'
 import type { CopyKind } from '../log/deletion/truncated-records.ts'
 import type { Log } from '../log/log.ts'
@@ -164,11 +164,13 @@ export class PartitionTruncation {
 
   /**
    * Restarts the log at `offset`, where the leader's starts. The two have the same history below
-   * `sharedEnd`, which is -1 if the leader has deleted what would show that.
+   * `sharedEnd`, which is negative if the leader has deleted what would show that.
    */
   async startOver(offset: number, sharedEnd: number): Promise<void> {
     const { log, isUncompared, config } = this.#partition
-    const isInDoubt = sharedEnd < 0 && (isUncompared || this.owedCopy !== undefined)
+    const isSuspect =
+      sharedEnd === SHARED_END_IN_DOUBT || isUncompared || this.owedCopy !== undefined
+    const isInDoubt = sharedEnd < 0 && isSuspect
     const firstOther = sharedEnd >= 0 ? sharedEnd : isInDoubt ? 0 : offset
     const from = Math.min(offset, Math.max(firstOther, log.logStartOffset))
     let kind = this.#kindOfCopy(isInDoubt ? offset : from)

@@ -13,6 +13,11 @@ export type IdentifiedEpoch = EpochStart & EpochId
 
 export type EndedEpoch = EpochId & { readonly endOffset: number }
 
+/** What `sharedEndOf` returns if the epochs that would show it are forgotten. */
+export const SHARED_END_UNKNOWN = -1
+/** A leader says this instead if the follower may have another history. */
+export const SHARED_END_IN_DOUBT = -2
+
 const ID_BYTES = 6
 /** Limits on the epochs that a log remembers after their records are deleted. */
 const MAX_DELETED_EPOCHS = 8
@@ -40,8 +45,8 @@ export function epochBefore(
 }
 
 /**
- * Returns the offset up to which another log has this one's history, or -1 if that is unknown.
- * `theirs` are its last epochs, and `own` are consecutive.
+ * Returns the offset up to which another log has this one's history. `theirs` are its last epochs, and
+ * `own` are consecutive.
  */
 export function sharedEndOf(
   own: readonly EndedEpoch[],
@@ -52,7 +57,7 @@ export function sharedEndOf(
   for (const epoch of theirs.toReversed()) {
     const same = own.find((each) => isSameEpoch(each, epoch))
     if (same !== undefined) return Math.min(endOffset, same.endOffset)
-    if (epoch.epoch < (own[0]?.epoch ?? Number.POSITIVE_INFINITY)) return -1
+    if (epoch.epoch < (own[0]?.epoch ?? Number.POSITIVE_INFINITY)) return SHARED_END_UNKNOWN
     endOffset = epoch.startOffset
   }
   return 0

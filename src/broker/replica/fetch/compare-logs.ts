@@ -1,8 +1,13 @@
 import { ErrorCode } from '#protocol'
-import { idsDiffer, sharedEndOf } from '../../log/checkpoints/epoch-ids.ts'
+import {
+  idsDiffer,
+  SHARED_END_IN_DOUBT,
+  SHARED_END_UNKNOWN,
+  sharedEndOf,
+} from '../../log/checkpoints/epoch-ids.ts'
 import { CopyReason, reasonToCopy } from '../../log/compaction-bounds.ts'
-import type { Log } from '../../log/log.ts'
 import type { Partition } from '../partition.ts'
+import type { FollowerIdentity } from '../replication.ts'
 import type { FetchResponseBuilder } from './fetch-response-builder.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 
@@ -57,19 +62,26 @@ function diverges(
 function isBelowStart(
   { options: { follower } }: FetchResponseBuilder,
   target: PartitionFetch,
-  { log, leaderState }: Partition,
+  partition: Partition,
 ): boolean {
   const { fetchOffset, logStartOffset } = target
+  const { log } = partition
   if (fetchOffset !== log.logStartOffset) return fetchOffset < log.logStartOffset
   if (follower === undefined || logStartOffset >= fetchOffset) return false
-  const sharedEnd = sharedEndWith(target, log)
-  return sharedEnd === -1 ? leaderState.isUncompared(follower) : sharedEnd < fetchOffset
+  const sharedEnd = sharedEndWith(follower, target, partition)
+  return sharedEnd !== SHARED_END_UNKNOWN && sharedEnd < fetchOffset
 }
 
-function sharedEndWith(target: PartitionFetch, log: Log): number {
+function sharedEndWith(
+  follower: FollowerIdentity,
+  target: PartitionFetch,
+  { log, leaderState }: Partition,
+): number {
   const { lastFetchedEpoch: epoch, lastFetchedEpochId: id, fetchOffset, recentEpochs } = target
   const epochs = recentEpochs.length > 0 ? recentEpochs : [{ epoch, id, startOffset: 0 }]
-  return sharedEndOf(log.epochIds.ended(log.logEndOffset), epochs, fetchOffset)
+  const sharedEnd = sharedEndOf(log.epochIds.ended(log.logEndOffset), epochs, fetchOffset)
+  const isInDoubt = sharedEnd === SHARED_END_UNKNOWN && leaderState.mayHaveOtherHistory(follower)
+  return isInDoubt ? SHARED_END_IN_DOUBT : sharedEnd
 }
 
 /** Returns the highest epoch that the sender's log can have in common with this one. */
@@ -99,13 +111,14 @@ export function reportOutOfRange(
   target: PartitionFetch,
   partition: Partition,
 ): void {
+  const { follower } = fetch.options
   const { log, isLeader } = partition
   const isBehind = !isLeader && target.fetchOffset > log.logEndOffset
   if (isBehind) fetch.addError(target, ErrorCode.OFFSET_NOT_AVAILABLE)
-  else if (fetch.options.follower === undefined) {
+  else if (follower === undefined) {
     fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE)
   } else {
-    const sharedEndOffset = sharedEndWith(target, log)
+    const sharedEndOffset = sharedEndWith(follower, target, partition)
     const { logStartOffset } = log
     fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE, { logStartOffset, sharedEndOffset })
   }

@@ -1,5 +1,6 @@
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
+import { SHARED_END_UNKNOWN } from '../../log/checkpoints/epoch-ids.ts'
 import type { PartitionEvents } from '../partition-events.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 
@@ -49,7 +50,7 @@ export async function startOver(
   options: TruncationOptions,
   { partition }: FollowedPartition,
   offset: number,
-  sharedEnd = -1,
+  sharedEnd = SHARED_END_UNKNOWN,
 ): Promise<void> {
   const { topic, index, log } = partition
   const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }

@@ -182,6 +182,12 @@ export class LeaderState {
     return this.#image?.uncomparedReplicas.includes(brokerId) ?? false
   }
 
+  /** Reports whether the follower may have a history that this leader has not seen. */
+  mayHaveOtherHistory(follower: FollowerIdentity): boolean {
+    const isOutside = !this.remote?.inSync.includes(follower.brokerId)
+    return this.isUncompared(follower) || (isOutside && this.#comparison?.wasComplete === false)
+  }
+
   /** Takes the next step of the comparison, if one is pending. */
   compare(): void {
     const [comparison, remote] = [this.#comparison, this.remote]

@@ -21,7 +21,7 @@ export class LogComparison {
   image: PartitionImage
   #end: (() => void) | undefined
   /** True if the log was known to be complete when the epoch began. */
-  readonly #isComplete: boolean
+  readonly wasComplete: boolean
   #hasServed = false
   readonly #reports = new Map<number, Report>()
   readonly #replication: Replication
@@ -37,7 +37,7 @@ export class LogComparison {
     this.#replication = replication
     this.#partition = partition
     this.image = image
-    this.#isComplete = isComplete
+    this.wasComplete = isComplete
     this.#electedMs = replication.clock.monotonicMs()
     if (!isComplete) this.#begin()
   }
@@ -61,7 +61,7 @@ export class LogComparison {
     // Another leader would lose what this one has accepted.
     if (log.logEndOffset > leaderEpochStartOffset) return false
     const follower = this.#follower(brokerId)
-    if (this.#isComplete && !follower.isRecorded) return false
+    if (this.wasComplete && !follower.isRecorded) return false
     const relation = relationOf(this.#ownLog, fetched, follower)
     const before = follower.report
     const isNews = before?.relation !== relation
@@ -83,7 +83,7 @@ export class LogComparison {
   next(): ComparisonStep {
     const { brokerId, clock, comparisonTimeoutMs, othersDueMs } = this.#replication
     const leader = {
-      isComplete: this.#isComplete || this.#hasServed,
+      isComplete: this.wasComplete || this.#hasServed,
       logStartOffset: this.#partition.log.logStartOffset,
       electedMs: this.#electedMs,
       timeoutMs: comparisonTimeoutMs(),
