@@ -3,7 +3,6 @@ import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segments/segment.ts'
 import { forEachBatchOf } from '../segments/segment-batches.ts'
 import { ProducerState } from './producer-state.ts'
-import type { SnapshotFiles } from './snapshot-files.ts'
 import { TransactionIndex } from './transaction-index.ts'
 
 /** The producer state after all batches below `offset`. */
@@ -29,7 +28,7 @@ export function canReplayFrom(segments: readonly Segment[], offset: number, disk
  */
 export async function rebuildLastIndex(
   segments: readonly Segment[],
-  snapshots: SnapshotFiles,
+  snapshots: { upTo(offset: number): Iterable<ProducersAt> },
   context: LogContext,
 ): Promise<void> {
   const baseOffset = segments.at(-1)?.baseOffset ?? 0
