@@ -360,6 +360,9 @@ class RestoreSimulation {
     if (copy !== undefined) throw new Error(`no-needless-copy: ${copy}`)
     const folders = nodes.flatMap(({ disk }) => disk.files())
     const alarm = [...errors, ...folders].find((it) => /\.truncated_|lost|lacks|history/.test(it))
+    const lines = nodes.flatMap(({ logger }) => logger.lines)
+    const damage = lines.find((it) => it.includes('damaged transaction index'))
+    if (damage !== undefined) throw new Error(`no-false-alarm: ${damage}`)
     if (alarm !== undefined) throw new Error(`no-false-alarm: ${alarm}`)
   }
 

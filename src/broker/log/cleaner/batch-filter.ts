@@ -5,11 +5,13 @@ import {
   deleteHorizonOf,
   isControl,
   lastOffsetOf,
+  leaderEpochOf,
   NO_PRODUCER_ID,
   producerEpochOf,
   producerIdOf,
   recordCountOf,
 } from '../../../records/batch.ts'
+import { buildEmptyBatch } from '../../../records/build.ts'
 import type { DecompressionLimits } from '../../../records/codecs/codec.ts'
 import { codecById } from '../../../records/codecs/codecs.ts'
 import {
@@ -54,9 +56,9 @@ export interface FilterRules extends Expiry {
  *   same way once no replica has a record of their transaction. Neither expires while a replica is
  *   not in sync.
  * - With `dropsCommits`, a commit marker is removed as soon as no replica has a record of its
- *   transaction. Kafka Streams writes ten a second, and each load would read those of a day. A
- *   marker whose header must stay expires as usual: kafka-python and aiokafka fail at a control
- *   batch without a record, which Kafka leaves only after `delete.retention.ms`.
+ *   transaction. Kafka Streams writes ten a second, and each load would read those of a day.
+ * - kafka-python and aiokafka fail at a control batch without a record. So one is left only where
+ *   Kafka leaves it: for the last marker of a producer, after `delete.retention.ms`.
  * - A horizon that came with a copied batch is dropped. Another replica or cluster wrote it when it
  *   removed its own values, which says nothing of the values here.
  * - The last record of the log is kept, as in Kafka, where the active segment has it. Without it,
@@ -93,13 +95,15 @@ export class BatchFilter {
 
   #filtered(bytes: Buffer, at: number, keepHeader: boolean): Buffer | 'all' | undefined {
     const { map, transactions, lastStableOffset, dropsCommits } = this.#rules
-    const keepsHeader = keepHeader || this.#isLastOfProducer(bytes, at)
+    const isLastOfProducer = this.#isLastOfProducer(bytes, at)
+    const keepsHeader = keepHeader || isLastOfProducer
     const control = isControl(bytes, at)
     if (!control && transactions.isAborted(bytes, at)) return this.#without(bytes, at, keepsHeader)
     const isSpent =
       control && transactions.isSpent(bytes, at) && lastOffsetOf(bytes, at) < lastStableOffset - 1
-    if (recordCountOf(bytes, at) === 0) return keepsHeader ? 'all' : undefined
-    const goesEarly = control && dropsCommits && !keepsHeader && readMarker(bytes, at)?.committed
+    if (recordCountOf(bytes, at) === 0) return this.#without(bytes, at, keepsHeader)
+    const goesEarly =
+      control && dropsCommits && !isLastOfProducer && readMarker(bytes, at)?.committed
     if (goesEarly || (isSpent && this.#hasExpired(bytes, at))) {
       if (this.#keepsMarker(bytes, at, isSpent)) return 'all'
       this.hasDropped = true
@@ -138,6 +142,10 @@ export class BatchFilter {
 
   #without(bytes: Buffer, at: number, keepsHeader: boolean): Buffer | 'all' | undefined {
     if (!keepsHeader) return undefined
+    if (isControl(bytes, at) && !this.#isLastOfProducer(bytes, at)) {
+      const endOffset = lastOffsetOf(bytes, at) + 1
+      return buildEmptyBatch(baseOffsetOf(bytes, at), endOffset, leaderEpochOf(bytes, at))
+    }
     return recordCountOf(bytes, at) === 0 ? 'all' : stripRecords(bytes, at)
   }
 

@@ -132,7 +132,7 @@ export class LogTruncator {
       start = snapshot
       break
     }
-    producers.takeOver(await replayProducers(segments, start, context))
+    producers.takeOver(await replayProducers(segments, start, context, offset))
   }
 
   async #removeAll(offset: number, history: RemoteHistory | undefined): Promise<void> {

@@ -119,7 +119,7 @@ describe('the markers of committed offsets', () => {
     expect([await loaded(), log.sizeBytes]).toEqual(['r2 C2 A1 r1 C1', sizeBytes])
   })
 
-  it('keep their record for delete.retention.ms if the header must stay', async () => {
+  it('keep their record for delete.retention.ms if they are the last of their producer', async () => {
     const { log, transact, clean, world, store } = await withTransactions()
     const recordCounts = async () => {
       const { chunks } = await log.read(0, 100 * MIB, log.logEndOffset, true)
@@ -137,7 +137,7 @@ describe('the markers of committed offsets', () => {
       await clean(afterMs)
     }
     for (let count = 0; count < 4; count++) await round(1_000)
-    expect(await recordCounts()).toEqual([1, 1, 1])
+    expect(await recordCounts()).toEqual([1, 1])
     await round(log.config['delete.retention.ms'])
     expect((await recordCounts())[0]).toBe(0)
   })

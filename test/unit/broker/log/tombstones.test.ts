@@ -123,6 +123,19 @@ it("a user's topic keeps a commit marker without records for delete.retention.ms
   expect(await hasFirstMarkerAfter(1)).toBe(false)
 })
 
+it('a marker that ends a segment leaves an empty batch, but no control batch without a record', async () => {
+  // A segment takes one batch, and no two are merged.
+  const { env, compacted, compactedAfter } = await started({ ...EAGER, 'segment.bytes': '100' })
+  const producer = { producerId: 1, producerEpoch: 0 }
+  const timestampMs = env.clock.now()
+  const marker = buildMarker({ committed: true, coordinatorEpoch: 0, ...producer }, timestampMs)
+  compacted.log.append(marker, 'coordinator', 0)
+  compacted.append({ records: keyed([['a', '1']]), timestampMs, baseSequence: 0, ...producer })
+  for (const ms of [0, 0, HOUR_MS]) await compactedAfter(ms)
+  const { bytes } = (await readAll(compacted.log)).find(({ baseOffset }) => baseOffset === 0)!
+  expect([recordCountOf(bytes, 0), isControl(bytes, 0)]).toEqual([0, false])
+})
+
 describe('a tombstone', () => {
   it('gets its horizon when all replicas have compacted it, without further records', async () => {
     const { compacted, put, leftAfter, compactedAfter } = await started(EAGER)
