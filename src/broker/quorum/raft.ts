@@ -1010,6 +1010,8 @@ export class Raft {
       return
     }
     this.#heardLeader(nowMs)
+    // A probe that finds the leader is sent again at once. Only one answer may cut the log.
+    if (this.#fetching !== undefined && (response.diverging ?? response.snapshot)) return
     this.#leaderSentAtMs = response.sentAtMs ?? 0
     this.#leaderHighWatermark = response.highWatermark
     this.#nextSendMs = nowMs

@@ -317,6 +317,23 @@ describe('a follower', () => {
     }
   })
 
+  it.each([
+    ['truncate', { diverging: { endOffset: 2, epoch: 1 } }],
+    ['fetchSnapshot', { snapshot: { endOffset: 9, epoch: 3 } }],
+  ])('does one %s if a probe and the first fetch get the same answer', (type, hint) => {
+    const durable = { epoch: 3, leaderId: -1, voted: undefined }
+    const bench = new Bench(4, [1, 2, 3], { durable, epochs: [1, 1, 1, 2] })
+    bench.waits(0)
+    const leader = { epoch: 3, leaderId: 2, endpoint: undefined }
+    const head = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: 9 } as const
+    for (const index of [0, 1]) {
+      const { request } = bench.sent('fetch')[index]!
+      expect(request.offset).toBe(4)
+      bench.note(bench.raft.response(2, request, { ...head, batches: [], ...hint }, bench.nowMs))
+    }
+    expect(bench.actions.filter((action) => action.type === type)).toHaveLength(1)
+  })
+
   it('stops rather than truncate committed records', () => {
     const bench = new Bench(1, [1, 2, 3])
     bench.hears(leads(3))
