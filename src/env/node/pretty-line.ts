@@ -20,9 +20,14 @@ export function prettyLine(json: string, hasColour: boolean): string {
   const clock = paint(90, timeOfDay(time))
   const label = paint(COLOURS[level] ?? 0, String(level).padEnd(5))
   const rest = Object.entries(fields).map(
-    ([name, value]) => ` ${paint(90, `${escapeControls(name)}=`)}${printed(value)}`,
+    ([name, value]) => ` ${paint(90, `${labelOf(name)}=`)}${printed(value)}`,
   )
   return `${clock} ${label} ${escapeControls(String(msg ?? ''))}${rest.join('')}${printedError(err)}\n`
+}
+
+/** JSON has the logger's name in `room`. People know it as `logger`, from `kafka-configs`. */
+function labelOf(name: string): string {
+  return name === 'room' ? 'logger' : escapeControls(name)
 }
 
 /** Formats a field's value. Unlike JSON, it escapes C1 controls and bidirectional overrides. */

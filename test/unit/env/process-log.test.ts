@@ -150,7 +150,7 @@ describe('prettyLine', () => {
       msg: 'rolled',
     })
     expect(prettyLine(json, false)).toMatch(
-      /^\d\d:\d\d:30\.456 info {2}rolled room=log bytes=5 list=\[1,"a"\]\n$/,
+      /^\d\d:\d\d:30\.456 info {2}rolled logger=log bytes=5 list=\[1,"a"\]\n$/,
     )
   })
 
