@@ -29,7 +29,8 @@ RUN apt-get update \
  && apt-get install -y --no-install-recommends netcat-openbsd \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/log/*
 WORKDIR /opt/ottla
-COPY package.json README.md LICENSE ./
+COPY package.json README.md CHANGELOG.md LICENSE ./
+COPY docs ./docs
 COPY scripts/entries ./scripts/entries
 COPY --from=build /build/node_modules ./node_modules
 COPY --from=build --chown=node:root /build/dist ./dist

@@ -129,11 +129,11 @@ const schemasApart = {
         : { path: `./${basename(path, '.ts')}.js`, external: true },
     ),
 }
-/** The code of mirrors, of the validation of schemas and of init files loads on first use. */
+/** The code of mirrors, schema validation, init files and the manual loads on first use. */
 const mirrorApart = {
   name: 'mirrors beside this file',
   setup: ({ onResolve }) =>
-    onResolve({ filter: /\/(mirror|validator|init)-host\.ts$/ }, ({ kind, path }) =>
+    onResolve({ filter: /\/(mirror|validator|init|manual)-host\.ts$/ }, ({ kind, path }) =>
       kind === 'entry-point'
         ? undefined
         : { path: `./${basename(path, '-host.ts')}.js`, external: true },
@@ -298,6 +298,7 @@ const bundles = await Promise.all([
     entryPoints: ['src/cli/commands/first-port.ts'],
     outfile: 'dist/first-port.js',
   }),
+  build({ ...options, entryPoints: ['src/cli/manual/manual-host.ts'], outfile: 'dist/manual.js' }),
   build({
     ...program,
     plugins: [...options.plugins, withoutPinoStreams, firstPortApart],

@@ -29,7 +29,7 @@ if (words[2]?.startsWith('${KAFKA_PREFIX}')) words[2] = words[2].replace(/\\.sh$
 const isHelp = words[2] === 'help'
 const [first = '', second] = words.slice(isHelp ? 3 : 2)
 const name = [first + ' ' + second, first].find((each) => clientCommands.has(each) || brokerCaches.has(each))
-const isClient = name === undefined ? first.startsWith('${KAFKA_PREFIX}') : clientCommands.has(name)
+const isClient = name === undefined ? !isHelp && first.startsWith('${KAFKA_PREFIX}') : clientCommands.has(name)
 const cache = isHelp ? 'help' : brokerCaches.get(name ?? '${DEFAULT_COMMAND}')
 // Loading takes a third of the start. Clients that connect meanwhile wait instead of being refused.
 const load = () => require('./load.js')('ottla', cache + '-${build}', 'command')

@@ -144,6 +144,11 @@ export async function contracts(): Promise<void> {
 
   await check('network', 'starts as the default module for Rust starts it', startAsRustDefault)
 
+  await check('admin', 'prints a page that a message names', async () => {
+    const help = ['ottla', 'help', 'docs/operating/recovery.md']
+    match(await docker('run', '--rm', image, ...help), /^# Recovery$/m)
+  })
+
   for (const place of VOLUMES) {
     await check('restart', `keeps its data in a volume at ${place}`, async () => {
       const volume = await docker('volume', 'create')

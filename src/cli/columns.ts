@@ -41,11 +41,15 @@ export function paragraph({ width }: Style, text: string, indent = ''): string {
 }
 
 /** Breaks a text into lines of at most `width` characters. A longer word gets its own line. */
-export function wrapText(text: string, width: number): string[] {
+export function wrapText(
+  text: string,
+  width: number,
+  widthOf = (part: string) => part.length,
+): string[] {
   const lines: string[] = []
   for (const word of text.split(' ')) {
     const last = lines.at(-1)
-    if (last !== undefined && last.length + 1 + word.length <= width) {
+    if (last !== undefined && widthOf(last) + 1 + widthOf(word) <= width) {
       lines[lines.length - 1] = `${last} ${word}`
     } else {
       lines.push(word)

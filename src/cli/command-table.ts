@@ -116,8 +116,8 @@ export const COMMANDS: readonly CommandRow[] = [
   {
     name: 'help',
     program: 'broker',
-    words: '[COMMAND]',
-    summary: 'explain a command',
+    words: '[COMMAND|PAGE|WORD…]',
+    summary: 'explain a command, print a page of the manual, or search it',
     flags: ['-h', '--help'],
   },
   {
@@ -264,22 +264,27 @@ export interface FoundCommand {
 
 /** Finds the command in the words after `ottla`. Throws `UsageError`. */
 export function findCommand(words: readonly string[]): FoundCommand {
-  const [first, topic] = words
-  if (first === 'help' && topic !== undefined && !['ottla', '-h', '--help'].includes(topic)) {
-    return { ...named(words.slice(1)), isHelp: true }
-  }
+  const [first] = words
+  const explained = first === 'help' ? commandAtStart(words.slice(1)) : undefined
+  if (explained !== undefined) return { ...explained, isHelp: true }
   if (first !== undefined && !first.startsWith('-')) return { ...named(words), isHelp: false }
   const row = COMMANDS.find(({ flags }) => flags?.includes(first ?? ''))
   const found = row === undefined ? named([DEFAULT_COMMAND, ...words]) : { row, args: [] }
   return { ...found, isHelp: false }
 }
 
-function named(words: readonly string[]): Omit<FoundCommand, 'isHelp'> {
+function commandAtStart(words: readonly string[]): Omit<FoundCommand, 'isHelp'> | undefined {
   for (const count of [2, 1]) {
     const start = words.slice(0, count).join(' ')
     const row = COMMANDS.find(({ name }) => name === start)
     if (row !== undefined) return { row, args: words.slice(count) }
   }
+  return undefined
+}
+
+function named(words: readonly string[]): Omit<FoundCommand, 'isHelp'> {
+  const found = commandAtStart(words)
+  if (found !== undefined) return found
   const [word = ''] = words
   const names = COMMANDS.map(({ name }) => name)
   throw new UsageError(`unknown command "${word}"${didYouMean(word, names, '; see ottla --help')}`)

@@ -15,6 +15,11 @@ export const helpOption = {
   help: { short: 'h', doc: 'show this help' },
 } as const satisfies OptionTable
 
+/** The options of `ottla help`. */
+export const manualOptions = {
+  search: { argument: 'WORD…', doc: 'search the manual' },
+} as const satisfies OptionTable
+
 /** Returns the spelling and the description of each option, with the long names aligned. */
 export function optionRows(options: OptionTable): Row[] {
   const indent = Object.values(options).some(({ short }) => short !== undefined) ? '    ' : ''

@@ -19,6 +19,15 @@ export function overview(style: Style, version: string): string {
         ['ottla cluster --nodes 3', 'three nodes on 127.0.0.1, ports 9092 to 9094'],
       ],
     },
+    {
+      heading: 'The manual',
+      rows: [
+        ['ottla help manual', 'list its pages'],
+        ['ottla help everyday', 'print a page, by its name or by the path that a message gives'],
+        ['ottla help consumer lag', 'search it for words'],
+        ['ottla help --search topic', 'search it for the name of a command or page'],
+      ],
+    },
   ])
   const hint = style.dim('ottla COMMAND --help lists the options of a command.')
   return `${style.bold('Ottla')} ${version}: the Kafka you can npm install\n\n${sections}\n${hint}\n`

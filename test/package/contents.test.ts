@@ -232,6 +232,10 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       expect(JSON.parse(answer)).toMatchObject({ type: 'published', offset: 0 })
     },
 
+    async 'manual.js'() {
+      expect(await project.ottla('help rewind')).toContain('ottla help everyday#rewind-a-group')
+    },
+
     async 'mirror.js'() {
       const [source, copy] = await Promise.all([serve('-t', 'orders'), serve()])
       const created = await project.ottla(`mirror create m -s ${source.address} -b ${copy.address}`)

@@ -168,7 +168,6 @@ describe('the command line of the broker program', () => {
 
   const bad: [argv: string, message: string][] = [
     ['srve', 'unknown command "srve"; did you mean serve?'],
-    ['help srve', 'unknown command "srve"; did you mean serve?'],
     ['--prot 1', 'unknown option --prot; did you mean --port?'],
     ['serve -x', 'unknown option -x; see ottla serve --help'],
     ['serve --mem', 'unknown option --mem; did you mean --memory?'],

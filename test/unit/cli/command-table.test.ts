@@ -33,6 +33,12 @@ describe('the built program', () => {
     ['config', 2, /^ottla config: /],
     ['cluster info --help', 0, /^ottla cluster info: .*--brokers/s],
     ['kafka-topic', 2, /^ottla: unknown command "kafka-topic"; did you mean kafka-topics\?\n$/],
+    ['help srve', 1, /^ottla: no command or page has "srve"; did you mean serve\?\n$/],
+    ['help recovery', 0, /^# Recovery\n/],
+    ['help --search recovery', 0, /^ {2}ottla help recovery$/m],
+    ['help --search', 1, /^ottla: --search needs a value\n$/],
+    ['help --joinable', 0, /^ {2}ottla help operating\/cluster#from-one-node-to-three$/m],
+    ['help kafka-python', 0, /^ {2}ottla help /m],
     ['topci', 1, /^ottla: unknown command "topci"; did you mean topic\?\n$/],
   ])('ottla %s exits with %i', async (line, expectedCode, text) => {
     const { code, stdout, stderr } = await ottla(line)

@@ -1,6 +1,6 @@
 import { NODE_ACTIONS } from '../../../launch/node-actions.ts'
 import { type CommandRow, isKafkaCommand } from '../../command-table.ts'
-import { helpOption } from '../../help.ts'
+import { helpOption, manualOptions } from '../../help.ts'
 import { kafkaDumpOptions, logsOptions } from '../../logs/options.ts'
 import {
   clusterOptions,
@@ -38,6 +38,7 @@ const OF_BROKER: Readonly<Record<string, Verbs>> = {
   logs: Object.fromEntries(
     Object.entries(logsOptions).map(([verb, options]) => [verb, { options, words: 'FILE…' }]),
   ),
+  help: { '': { options: manualOptions, words: '' } },
   'config keys': { '': { options: {}, words: 'KEY' } },
   'kafka-dump-log': { '': { options: kafkaDumpOptions, words: '' } },
   'kafka-server-start': { '': { options: serverStartOptions, words: 'FILE' } },
