@@ -38,7 +38,7 @@ export async function recipes(): Promise<void> {
     const folder = mkdtempSync(join(tmpdir(), 'ottla-action-'))
     const path = join(root, '.github/actions/setup')
     const [, command = ''] =
-      /^ +run: (.+)$/m.exec(readFileSync(join(path, 'action.yml'), 'utf8')) ?? []
+      /^ +run: (bash .+)$/m.exec(readFileSync(join(path, 'action.yml'), 'utf8')) ?? []
     const environment = {
       GITHUB_ACTION_PATH: path,
       GITHUB_ENV: join(folder, 'env'),

@@ -9,6 +9,9 @@ const NEEDS_INSTALL_LINKS = `This way, npm would link the command to a folder wi
 Repeat the installation with these options, followed by the same URL or folder:
   npm install --global --install-links --allow-git=root`
 
+const NEEDS_TOOLS = `Ottla cannot be built, because npm has left out its development dependencies.
+It does so with NODE_ENV=production or --omit=dev. Repeat the command with --include=dev.`
+
 /** Standard output stays empty, since `npm pack` prints the name of its file there. */
 function npm(words, root) {
   // A global installation and `npm pack --dry-run` pass their options on through variables.
@@ -33,7 +36,8 @@ function hasTools() {
 }
 
 /** Returns the reason if there can be no build. */
-function prepare(root, { npm_config_global, npm_config_location, npm_config_install_links }) {
+function prepare(root, variables) {
+  const { npm_config_global, npm_config_location, npm_config_install_links, NODE_ENV } = variables
   // The packed package has no sources.
   if (!existsSync(join(root, 'src'))) {
     return existsSync(join(root, 'dist/main.js')) ? undefined : require('./not-built.js')
@@ -45,7 +49,8 @@ function prepare(root, { npm_config_global, npm_config_location, npm_config_inst
     if (npm_config_install_links !== 'true') return NEEDS_INSTALL_LINKS
     npm('ci --ignore-scripts --include=dev --include=optional --prefix=.', root)
   }
-  if (!hasTools()) return require('./not-built.js')
+  // npm sets this value for --omit=dev too.
+  if (!hasTools()) return NODE_ENV === 'production' ? NEEDS_TOOLS : require('./not-built.js')
   buildIfOutdated(root)
 }
 

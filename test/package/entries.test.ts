@@ -37,6 +37,14 @@ it.each([
   expect(status).toBe(1)
 })
 
+it('the script prepare names the option that brings the tools which NODE_ENV has left out', () => {
+  const { folder } = unbuilt()
+  mkdirSync(join(folder, 'src'))
+  const options = { cwd: folder, env: { NODE_ENV: 'production' }, encoding: 'utf8' } as const
+  const { status, stderr } = spawnSync(process.execPath, ['scripts/entries/prepare.js'], options)
+  expect([status, stderr]).toEqual([1, expect.stringContaining('with --include=dev')])
+})
+
 it('npm pack builds only if a source has changed, and prints only the name of its file', async () => {
   const { folder } = unbuilt()
   const inFolder = (path: string) => join(folder, path)

@@ -14,9 +14,31 @@ outputs:
 runs:
   using: composite
   steps:
+    - id: package
+      shell: bash
+      run: node "$GITHUB_ACTION_PATH/package.mjs" find
+    # The tag of a release has the built package, and skips the next three steps.
+    - id: cache
+      if: steps.package.outputs.key != ''
+      uses: actions/cache/restore@v4
+      with:
+        path: ${{ steps.package.outputs.folder }}
+        key: ${{ steps.package.outputs.key }}
+    - if: steps.package.outputs.key != '' && steps.cache.outputs.cache-hit != 'true'
+      shell: bash
+      env:
+        BUILT_PACKAGE: ${{ steps.package.outputs.folder }}
+      run: node "$GITHUB_ACTION_PATH/package.mjs" build "$BUILT_PACKAGE"
+    # Saved at once, so that a job whose tests fail leaves the build too.
+    - if: steps.package.outputs.key != '' && steps.cache.outputs.cache-hit != 'true'
+      uses: actions/cache/save@v4
+      with:
+        path: ${{ steps.package.outputs.folder }}
+        key: ${{ steps.package.outputs.key }}
     - id: start
       shell: bash
       env:
+        BUILT_PACKAGE: ${{ steps.package.outputs.folder }}
         PORT: ${{ inputs.port }}
         OPTIONS: ${{ inputs.options }}
       run: bash "$GITHUB_ACTION_PATH/start.sh"

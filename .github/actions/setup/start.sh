@@ -2,8 +2,7 @@
 # Starts nodes that keep running after this step, and passes their variables to later steps.
 set -euo pipefail
 action=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-root=$(cd "$action/../../.." && pwd)
-[ -f "$root/dist/main.js" ] || (cd "$root" && npm ci)
+root=${BUILT_PACKAGE:-$action/../../..}
 cd "${GITHUB_WORKSPACE:-.}"
 
 flags=(--log-level info --port "$PORT")
