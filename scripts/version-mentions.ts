@@ -7,8 +7,9 @@ import { fileURLToPath } from 'node:url'
 const root = fileURLToPath(new URL('..', import.meta.url))
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
 
-/** Matches the version in the name of the packed file, of a pushed image, and in the Helm chart. */
-const MENTION = /(?<=\bottla-|example\.com\/ottla:|^version: |^appVersion: )\d+\.\d+\.\d+/gm
+/** Matches the version in the name of the packed file, a built tag, a pushed image, and in the Helm chart. */
+const MENTION =
+  /(?<=\bottla-|\brelease-|example\.com\/ottla:|^version: |^appVersion: )\d+\.\d+\.\d+/gm
 
 /** Returns the files that name another version, each with its corrected text. */
 export function outdatedMentions(): { readonly path: string; readonly text: string }[] {

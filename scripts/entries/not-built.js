@@ -4,4 +4,5 @@
 module.exports = `Ottla is not built: its folder dist/ is missing.
 An installation from git must install Ottla's development dependencies and run its scripts.
 Bun does not do that, and no installer does with --ignore-scripts.
-Run "npm ci" and "npm pack" in a clone of Ottla, and install the .tgz file instead.`
+Install a tag release-VERSION, which is built. Or run "npm ci" and "npm pack" in a clone of Ottla,
+and install the .tgz file instead.`
