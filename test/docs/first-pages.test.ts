@@ -77,6 +77,17 @@ describe('with the installed package', { timeout }, () => {
 
   it('docs/concepts.md works', () => run(stepsOf(readPage('docs/concepts.md'))))
 
+  it('docs/everyday.md works', () => run(stepsOf(readPage('docs/everyday.md'))))
+
+  it("the README's cluster loses a leader", () => {
+    const withCheck = (step: Step): Step[] => {
+      const node = 'command' in step ? /cluster kill (\d)/.exec(step.command)?.[1] : undefined
+      const leads = { command: `ottla topic describe payments | grep -E '^ +[0-9]+ +${node} '` }
+      return node === undefined ? [step] : [leads, step]
+    }
+    return run(stepsOf(section(readPage('README.md'), 'Run three nodes')).flatMap(withCheck))
+  })
+
   it('docs/guides/init.md works', () => run(stepsOf(readPage('docs/guides/init.md'))))
 
   it('docs/guides/production-bugs.md works', () =>
