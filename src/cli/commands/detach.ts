@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { errorText } from '../../base/error-text.ts'
+import { escapeControls } from '../../base/escape-controls.ts'
 import { startChild } from '../../env/node/child-process.ts'
 import { prettyLine } from '../../env/node/pretty-line.ts'
 import type { StartFlags } from '../options.ts'
@@ -11,9 +12,15 @@ import { UsageError } from '../usage-error.ts'
 import { complain } from './failure.ts'
 import { statusOf, statusText } from './instances/health.ts'
 import { howToEnd } from './instances/holder.ts'
-import { DETACHED_FOLDER, orNothing, removeInstance, reread } from './instances/instance-file.ts'
+import {
+  DETACHED_FOLDER,
+  type Instance,
+  orNothing,
+  removeInstance,
+  reread,
+} from './instances/instance-file.ts'
 import { becomeDetached } from './instances/own-instance.ts'
-import { programVariables } from './instances/program-variables.ts'
+import { differingNames, marksOf, programVariables } from './instances/program-variables.ts'
 import { type Hashes, type Reservation, reserve } from './instances/reserve.ts'
 import { printPage } from './print-page.ts'
 import { ReadyFile } from './ready-file.ts'
@@ -28,10 +35,11 @@ export async function detach(flags: StartFlags, program?: Program): Promise<void
   const reserved = process.send && process.env[VARIABLE]
   delete process.env[VARIABLE]
   if (reserved) return becomeDetached(JSON.parse(reserved))
-  const variablesHash = program && hashOf(programVariables(process.env, flags.addressNames))
+  const variables = program && programVariables(process.env, flags.addressNames)
   process.exitCode = await startOnce(flags, {
     fingerprint: fingerprintOf(flags, program),
-    variablesHash,
+    variablesHash: variables && hashOf(variables),
+    variableMarks: variables && marksOf(variables),
   })
   await new Promise((written) => process.stderr.write('', () => process.stdout.write('', written)))
   process.exit()
@@ -60,13 +68,18 @@ async function startOnce(flags: StartFlags, hashes: Hashes): Promise<number> {
     const found = await reserve(flags, hashes).catch((error: unknown) => {
       throw new UsageError(`--detach needs to write in ${DETACHED_FOLDER}: ${errorText(error)}`)
     })
-    if ('reserved' in found) return startDetached(flags, found)
-    const { same } = found
+    const same = 'reserved' in found ? await startDetached(flags, found) : found.same
+    if (typeof same === 'number') return same
     const status = await statusOf(same)
     if (status.state === 'running') {
       printPage((style) => statusText(style, status))
       if (status.health === 'unavailable') throw new UsageError(howToEnd(same, 'already runs'))
       new ReadyFile(flags.readyFile).write(same.addresses ?? [])
+      const names = differingNames(same.variableMarks, hashes.variableMarks)
+      if ('reserved' in found) {
+        const list = names.length > 0 ? `: ${escapeControls(names.join(', '))}` : ''
+        complain(`warning: it was started with other variables${list}; stop it to apply yours`)
+      }
       process.stdout.write('it already runs; ottla stop ends it\n')
       return 0
     }
@@ -75,24 +88,30 @@ async function startOnce(flags: StartFlags, hashes: Hashes): Promise<number> {
   }
 }
 
-/** Starts the process, and shows its output until it is ready. Resolves to the exit code. */
+/**
+ * Starts the process, and shows its output until it is ready. Resolves to the exit code, or to the
+ * same command with other variables if that holds its port or its directory.
+ */
 async function startDetached(
   flags: StartFlags,
   { reserved, others }: Reservation,
-): Promise<number> {
+): Promise<number | Instance> {
   const { log: logFile } = reserved
+  const twins = others.filter(({ fingerprint }) => fingerprint === reserved.fingerprint)
   // A start replaces these files before it finds that another instance is in its way.
   const shared = others.length === 0 ? [] : [flags.readyFile, flags.tlsCertificateFile]
   const saved = shared.map((path = '') => ({ path, text: textIn(path) }))
   const relay = relayOf(logFile)
-  const timer = setInterval(relay, RELAY_MS)
+  const holder = () => twins.find((it) => textIn(logFile)?.includes(howToEnd(it, 'already runs')))
+  const timer = setInterval(() => holder() ?? relay(), RELAY_MS)
   const ready = await new Promise((resolve) => {
     const [, script = '', ...args] = process.argv
     const env = { ...process.env, [VARIABLE]: JSON.stringify(reserved) }
     startChild({ script, args, env, logFile, heard: resolve }).exited.then(resolve)
   })
   clearInterval(timer)
-  relay()
+  const twin = holder()
+  if (twin === undefined) relay()
   if (typeof ready === 'string') {
     for (const { command, pid, fingerprint } of others) {
       const what = fingerprint === reserved.fingerprint ? 'variables' : 'options'
@@ -104,6 +123,7 @@ async function startDetached(
   for (const { path, text } of saved) if (text && text !== textIn(path)) writeFileSync(path, text)
   // The `ottla stop` that has interrupted a start still needs the file.
   if (!reread(reserved)?.isStopping) removeInstance(reserved)
+  if (twin !== undefined) return twin
   complain(`it has ended before it was ready; its log is ${logFile}`)
   return 1
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { startBroker } from '../../../src/embed/index.ts'
 import { listProcesses } from '../../../src/env/node/process-tree.ts'
+import { freePort } from '../../start-node.ts'
 import { folderWith } from '../embed/init/files.ts'
 import { OttlaProcess } from './process.ts'
 import { tool } from './tools/tool-run.ts'
@@ -282,6 +283,28 @@ describe('the variables of ottla run', () => {
     expect((await run({ PORT: '3002' })).stderr).toContain('with other variables')
     expect(await status()).toHaveLength(2)
   })
+
+  it.each(['--port', '--admin-port'])(
+    'are named if the same command holds its %s',
+    async (option) => {
+      const { ottla, status, read } = user()
+      const fixed = `run --detach --ready-file ready ${option} ${await freePort()}`
+      const run = (variables, code = 'setInterval(Date,1e3)') =>
+        ottla(`${fixed} -- node -e ${code}`, 'shop', variables)
+      await run({ SECRET: 'sesame', GONE: '1', SAME: '1' })
+      const ready = read('shop/ready')
+      expect(await run({ SECRET: 'other', VIRTUAL_ENV: '/venv', SAME: '1' })).toEqual({
+        code: 0,
+        stdout: expect.stringContaining('it already runs'),
+        stderr:
+          'ottla: warning: it was started with other variables: GONE, SECRET, VIRTUAL_ENV; stop it to apply yours\n',
+      })
+      expect([await status(), read('shop/ready')]).toEqual([[expect.anything()], ready])
+      expect(read('shop/.ottla/1.json')).not.toContain('sesame')
+      const stderr = expect.stringContaining('the port is in use')
+      expect(await run({}, 'setInterval(Date,2e3)')).toMatchObject({ code: 1, stderr })
+    },
+  )
 
   it('lack the admin port of another broker', async () => {
     const variables = { OTTLA_ADMIN_URL: 'http://other.invalid' }

@@ -11,7 +11,7 @@ export const DETACHED_COPY = '.ottla-detached'
 /** The time of the boot is computed from the clock, which may have been set by this much. */
 const CLOCK_STEP_MS = 60_000
 
-/** It has no arguments and no variables, since they may contain passwords. */
+/** It has no arguments and no values of variables, since they may contain passwords. */
 export interface Instance {
   readonly pid: number
   readonly command: string
@@ -35,6 +35,8 @@ export interface Instance {
   readonly fingerprint?: string
   /** A hash of the program's variables. Release 0.4.0 does not write it. */
   readonly variablesHash?: string | undefined
+  /** A short hash of each of those variables, by name. Release 0.5.0 does not write them. */
+  readonly variableMarks?: Readonly<Record<string, string>> | undefined
   readonly isStopping?: boolean
   /** The time between SIGTERM and SIGKILL that `ottla stop --timeout` has asked for. */
   readonly graceMs?: number

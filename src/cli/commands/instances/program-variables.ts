@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { Variables } from '../../../config/environment.ts'
 
 /**
@@ -30,5 +31,21 @@ export function programVariables(variables: Variables, replaced: readonly string
     OF_SESSION.some((it) => (it.endsWith('*') ? name.startsWith(it.slice(0, -1)) : name === it))
   return Object.entries(variables)
     .filter(([name]) => !isOfSession(name.toUpperCase()) && !replaced.includes(name))
+    .sort()
+}
+
+type Marks = Readonly<Record<string, string>>
+
+/** Returns 16 bits of a hash of each value: enough to see a change, and too few to find a password. */
+export function marksOf(variables: ReturnType<typeof programVariables>): Marks {
+  const markOf = (value = '') => createHash('sha256').update(value).digest('hex').slice(0, 4)
+  return Object.fromEntries(variables.map(([name, value]) => [name, markOf(value)]))
+}
+
+/** Returns the variables that differ between two starts, as far as that is known. */
+export function differingNames(one: Marks | undefined, other: Marks | undefined): string[] {
+  if (one === undefined || other === undefined) return []
+  return Object.keys({ ...one, ...other })
+    .filter((name) => one[name] !== other[name])
     .sort()
 }

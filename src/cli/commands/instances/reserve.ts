@@ -22,7 +22,7 @@ export interface Reservation {
   readonly others: readonly Instance[]
 }
 
-export type Hashes = Required<Pick<Instance, 'fingerprint' | 'variablesHash'>>
+export type Hashes = Required<Pick<Instance, 'fingerprint' | 'variablesHash' | 'variableMarks'>>
 
 /** Resolves to the instance that runs with these hashes, or else to the files for a new one. */
 export async function reserve(
