@@ -112,7 +112,7 @@ const SCHEMAS = {
   }),
 }
 
-/** The fields of queries and bodies. A name has the same type in all routes. */
+/** The fields of queries and bodies. A name has the same type in all routes but one. */
 const FIELDS: Fields = {
   action: ref('Action'),
   anyReplicationFactor: about('Accepts topics with more replicas than brokers.', BOOLEAN),
@@ -126,7 +126,7 @@ const FIELDS: Fields = {
   declared: about('Creates again what was given at the start.', BOOLEAN),
   duration: about('Milliseconds, or a text such as 7d.', anyOf(NUMBER, TEXT)),
   faults: about('Also removes the fault rules.', BOOLEAN),
-  ignore: about('Groups and client ids that are not waited for.', TEXTS),
+  ignore: about('Groups and client ids that are not waited for. A * ends a prefix.', TEXTS),
   isolationLevel: { enum: ['read_committed', 'read_uncommitted'], ...TEXT },
   keep: about('Topics that keep their records.', TEXTS),
   keySchema: anyOf(about('A subject.', TEXT), ref('Schema')),
@@ -148,8 +148,10 @@ const FIELDS: Fields = {
   valueSchema: anyOf(about('A subject.', TEXT), ref('Schema')),
   waitForCommits: about('With false, a group has finished once it has fetched all.', BOOLEAN),
   waitForConsumers: about('With false, the records are stored even during a rebalance.', BOOLEAN),
+  waitForFetch: about('With false, a client that keeps asking for the end counts.', BOOLEAN),
   where: ref('Where'),
 }
+const FIELDS_OF_CLEARING: Fields = { ...FIELDS, topics: about('The only topics to clear.', TEXTS) }
 
 const RECORDS = listOf(ref('Record'))
 const OPERATIONS: Readonly<Record<string, [id: string, summary: string, response?: object]>> = {
@@ -241,7 +243,8 @@ export function adminDocument(routes: readonly Route[]): object {
 function operationOf({ method, path, fields }: Route): object {
   const short = path.replace('/v1/test', '').replace('/brokers/:broker/', '/')
   const [id, summary, schema = object({})] = OPERATIONS[`${method} ${short}`]!
-  const given = Object.keys(fields).map((name) => [name, FIELDS[name]!] as const)
+  const schemas = id === 'clearRecords' ? FIELDS_OF_CLEARING : FIELDS
+  const given = Object.keys(fields).map((name) => [name, schemas[name]!] as const)
   const needed = Object.keys(fields).filter((name) => fields[name]?.isRequired)
   const inQuery =
     method === 'GET' ? given.map(([name, schema]) => ({ name, in: 'query', schema })) : []

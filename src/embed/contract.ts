@@ -213,7 +213,8 @@ export interface TestIsolation {
   /**
    * Isolates tests while the application runs. It waits until consumers have finished their records
    * and no transaction is open, and then removes the records of all topics. Topics, groups,
-   * producers and schemas stay, and offsets go on. The error after a timeout names who is not done.
+   * producers and schemas stay, offsets go on, and those of groups move up to the new start. The
+   * error after a timeout names who is not done.
    *
    * ```js
    * await broker.produce('orders', ['tea'])
@@ -422,15 +423,21 @@ export interface ResetOptions {
 }
 
 export interface ClearRecordsOptions extends WaitOptions {
+  /** The only topics that are waited for and cleared. They must exist. Default: all. */
+  readonly topics?: readonly string[]
   /** Topics that keep their records. They must exist. */
   readonly keep?: readonly string[]
-  /** Groups and client ids that are not waited for, such as a consumer that is paused. */
+  /**
+   * Groups and client ids that are not waited for and keep their offsets, such as a consumer that is
+   * paused. A name that ends with `*` is a prefix.
+   */
   readonly ignore?: readonly string[]
   /** With false, a group has finished once it has fetched all records. Default: true. */
   readonly waitForCommits?: boolean
   /**
    * How long no client may have got, written or committed a record. Default: 150 if all consumers
-   * commit after their handlers, and else 1,200, or 2,200 with kafka-go.
+   * commit after their handlers, and else 1,200, or 2,200 with kafka-go. A consumer that has
+   * stopped fetching gets 5,000.
    */
   readonly quietMs?: number
 }
@@ -680,6 +687,13 @@ export interface WaitOptions {
 export interface WaitForConsumerOptions extends WaitOptions {
   /** Default: all partitions. */
   readonly partition?: number
+  /** Groups and client ids that do not count. A name that ends with `*` is a prefix. */
+  readonly ignore?: readonly string[]
+  /**
+   * With false, a client that keeps asking for the end of a partition counts as its consumer, also
+   * for `clearRecords`. Spark does that, and fetches only when there are records. Default: true.
+   */
+  readonly waitForFetch?: boolean
 }
 
 export interface WaitForRecordsOptions extends ReadOptions, WaitOptions {
@@ -827,6 +841,11 @@ export interface ConnectBrokerOptions {
   readonly ca?: string
   /** The user to authenticate as, if the admin port asks for one. */
   readonly user?: { readonly username: string; readonly password: string }
+  /**
+   * Adds an empty broker with these options, and controls that one until `close`, which removes it.
+   * Test files that run in parallel need one each.
+   */
+  readonly newBroker?: Pick<StartBrokerOptions, 'topics' | 'properties' | 'anyReplicationFactor'>
 }
 
 /** Connects to the admin port of a broker in another process. Rejects if that does not answer. */

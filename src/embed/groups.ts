@@ -1,6 +1,7 @@
 import { ErrorCode, errorName } from '#protocol'
 import { readSubscribedTopics } from '../broker/group/consumer/embedded-protocol.ts'
 import type { GroupCoordinator } from '../broker/group/group-coordinator.ts'
+import type { OffsetToCommit } from '../broker/group/offsets/offset-protocol.ts'
 import { unlessRefused } from '../broker/group/unless-refused.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
 import { NotYet } from '../env/until.ts'
@@ -30,7 +31,20 @@ export async function createGroup(view: ClusterView, spec: GroupSpec): Promise<v
   const groups = await view.until(undefined, async () => {
     return (await coordinatorOf(view, groupId)) ?? noCoordinator(groupId)
   })
+  const code = await commitFor(groups, groupId, offsets)
+  if (code !== undefined) {
+    throw new Error(`offsets of group ${groupId} cannot be committed: ${errorName(code)}`)
+  }
+}
+
+/** Commits in the place of a group, even if it has members. Resolves to the first error. */
+export async function commitFor(
+  groups: GroupCoordinator,
+  groupId: string,
+  offsets: readonly OffsetToCommit[],
+): Promise<ErrorCode | undefined> {
   const codes = await groups.commitOffsets({
+    isForced: true,
     groupId,
     memberId: '',
     groupInstanceId: null,
@@ -40,10 +54,7 @@ export async function createGroup(view: ClusterView, spec: GroupSpec): Promise<v
     retentionTimeMs: -1,
     offsets,
   })
-  const code = codes.find((each) => each !== ErrorCode.NONE)
-  if (code !== undefined) {
-    throw new Error(`offsets of group ${groupId} cannot be committed: ${errorName(code)}`)
-  }
+  return codes.find((each) => each !== ErrorCode.NONE)
 }
 
 /**

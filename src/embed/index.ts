@@ -1,5 +1,5 @@
 import { watchForStarvation } from '../env/node/starvation.ts'
-import { BYTES, COUNT, listOf, objectOf, required, TEXT } from './checked-options.ts'
+import { BYTES, COUNT, FLAG, listOf, objectOf, required, TEXT } from './checked-options.ts'
 import { RunningCluster } from './cluster/running-cluster.ts'
 import type {
   ConnectBrokerOptions,
@@ -16,6 +16,7 @@ import type { KafkaParts } from './running-kafka.ts'
 import { checkedArguments } from './signatures.ts'
 import { startParts } from './start-kafka.ts'
 import { START_OPTIONS } from './start-options.ts'
+import { PROPERTIES, TOPICS } from './topic-fields.ts'
 
 export * from './contract.ts'
 
@@ -30,6 +31,7 @@ const OF_CONNECTION = objectOf<ConnectBrokerOptions>({
   adminUrl: TEXT,
   ca: TEXT,
   user: objectOf({ username: required(TEXT), password: required(TEXT) }),
+  newBroker: objectOf({ topics: TOPICS, properties: PROPERTIES, anyReplicationFactor: FLAG }),
 })
 
 /**

@@ -16,6 +16,7 @@ import {
 import { EarlyExpiry } from './early-expiry.ts'
 import { FaultRules } from './faults/fault-rules.ts'
 import { RequestRing } from './flight-recorder.ts'
+import { LateOutput } from './records/late-output.ts'
 import { watchedApis } from './watched-apis.ts'
 
 export interface InstrumentOptions {
@@ -38,6 +39,7 @@ export class Instruments {
   readonly recorder: RequestRing
   readonly consumers: KnownConsumers
   readonly resets: ResetWatch
+  readonly lateOutput: LateOutput
   /** The APIs for the nodes to serve. `configure` may replace them. */
   apis: ApiTable
   /** Undefined unless the configuration switches one of them on. */
@@ -62,6 +64,7 @@ export class Instruments {
     this.recorder = new RequestRing(machineClock, recordedRequests)
     this.consumers = new KnownConsumers(machineClock)
     this.resets = new ResetWatch(this.consumers)
+    this.lateOutput = new LateOutput(this.consumers)
     this.apis = this.#watched()
   }
 
@@ -80,6 +83,7 @@ export class Instruments {
   reset(): void {
     this.chaosAndCheck?.reset()
     this.consumers.reset()
+    this.lateOutput.reset()
   }
 
   /** Tells the check that a client has come, although perhaps not to a Kafka port of these nodes. */
@@ -93,7 +97,10 @@ export class Instruments {
     const { chaos, check } = this.chaosAndCheck ?? {}
     const handlers = withJoinsAfterAdvance(noticing(new EarlyExpiry(this.clock)), this.clock)
     const checked = check?.inside(handlers) ?? handlers
-    const disturbed = watchingConsumers(chaos?.around(checked) ?? checked, consumers, this.resets)
+    const disturbed = watchingConsumers(chaos?.around(checked) ?? checked, consumers, [
+      this.resets.watches,
+      this.lateOutput.watches,
+    ])
     const served = shortensIdleFetches ? withShortIdleFetches(disturbed, consumers) : disturbed
     const watched = watchedApis(served, { faults, recorder, clock, sparesNodes })
     return check?.outside(watched) ?? watched

@@ -25,6 +25,7 @@ export function localProbes(
 ): Probes {
   const { consumers, chaosAndCheck } = instruments
   const troubles = (groupId?: string) => [
+    ...instruments.lateOutput.warnings,
     ...consumerLines(consumers, groupId),
     ...positionLines(view, consumers),
   ]
@@ -47,10 +48,10 @@ export function localProbes(
       return group
     },
 
-    async consumer(topic, partition) {
+    async consumer(topic, partition, options) {
       view.requireOpen()
       await ready.ofNewcomers()
-      const result = await ready.wouldRead(topic, partition)
+      const result = await ready.wouldRead(topic, partition, options)
       return result === true || withLines(result, troubles)
     },
 

@@ -108,7 +108,7 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     this.#refusals = watchRefusals(here.nodes)
     this.#instruments = instruments
     this.#consumers = new ReadyConsumers(view, instruments.consumers)
-    this.#records = new TopicRecords(view, clock, this.#consumers, instruments.consumers)
+    this.#records = new TopicRecords(view, clock, this.#consumers, instruments)
     this.#probes = localProbes(view, this.#records, this.#consumers, instruments)
     this.#waits = new Waits(view.clock, this.#probes)
     this.faults = faults
@@ -145,6 +145,12 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
   /** Returns the nodes of a broker or a cluster, for the admin port. */
   static nodesOf(kafka: EmbeddedKafka): readonly RunningNode[] {
     return #here in kafka ? kafka.#here.nodes : []
+  }
+
+  /** Returns the view of all nodes of a broker or a cluster, for the admin port. */
+  static viewOf(kafka: EmbeddedKafka): ClusterView {
+    if (#view in kafka) return kafka.#view
+    throw new TypeError('this broker does not run here')
   }
 
   /** Returns what the waits of `connectBroker` ask, for the admin port. */

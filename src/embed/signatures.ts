@@ -60,13 +60,17 @@ export const READ: OptionKinds<Api.ReadOptions> = {
   limit: either(UNLIMITED, COUNT_OR_DIGITS, COUNT.is),
 }
 export const WAIT_FOR_RECORDS = { count: COUNT_OR_DIGITS, ...READ, ...WAIT }
+const IGNORED = listOf('groups or client ids', TEXT)
 export const WAIT_FOR_CONSUMER: OptionKinds<Api.WaitForConsumerOptions> = {
   partition: COUNT_OR_DIGITS,
+  ignore: IGNORED,
+  waitForFetch: FLAG,
   ...WAIT,
 }
 export const CLEAR: OptionKinds<Api.ClearRecordsOptions> = {
+  topics: listOf('topics', TEXT),
   keep: listOf('topics', TEXT),
-  ignore: listOf('groups or client ids', TEXT),
+  ignore: IGNORED,
   waitForCommits: FLAG,
   quietMs: COUNT,
   ...WAIT,

@@ -22,7 +22,12 @@ export interface Probes {
   topic(topic: string, reading: Reading): Promise<TopicState | NotYet>
   group(groupId: string, state: GroupState): Promise<GroupSnapshot | NotYet>
   caughtUp(groupId: string, topic: string | undefined): Promise<true | NotYet>
-  consumer(topic: string, partition: number | undefined): Promise<true | NotYet>
+  /** Release 0.5.0 passes no options. */
+  consumer(
+    topic: string,
+    partition: number | undefined,
+    options?: WaitForConsumerOptions,
+  ): Promise<true | NotYet>
   /** Removes the records, unless a client still has work to do. */
   clear(options: ClearRecordsOptions): Promise<true | NotYet>
 }
@@ -71,7 +76,9 @@ export class Waits {
   }
 
   async forConsumer(topic: string, options: WaitForConsumerOptions = {}): Promise<void> {
-    await this.#until(options.timeoutMs, () => this.#probes.consumer(topic, options.partition))
+    await this.#until(options.timeoutMs, () =>
+      this.#probes.consumer(topic, options.partition, options),
+    )
   }
 
   async clearRecords(options: ClearRecordsOptions = {}): Promise<void> {

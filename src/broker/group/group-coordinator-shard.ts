@@ -434,7 +434,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   ): Decision<GroupRecord, readonly ErrorCode[]> {
     const group = this.#offsetGroup(request.groupId)
     const { topicsByName } = this.#metadata.current
-    requireCommitAllowed(group, request, producer !== undefined, topicsByName, this.#rules)
+    if (!request.isForced) {
+      requireCommitAllowed(group, request, producer !== undefined, topicsByName, this.#rules)
+    }
     if (group === undefined) this.#groups.requireRoom(request.groupId, request.clientHost)
     const nowMs = this.#clock.now()
     const hasRoom = this.offsets.roomFor(request, producer)

@@ -2,9 +2,10 @@
 import { NotYet } from '../../env/until.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import { COMMITS_LATER, shortLine } from '../failure-text.ts'
-import type { KnownConsumers, KnownGroup } from './known-consumers.ts'
+import { type KnownConsumers, type KnownGroup, topicIn } from './known-consumers.ts'
 
 export const SHOWN_LINES = 8
+const SHOWN_NAME = 80
 
 /** Returns a line for each trouble of a group, or else of the newest groups. */
 export function consumerLines(known: KnownConsumers, groupId?: string): string[] {
@@ -37,6 +38,36 @@ export function clientText(clientId: string | null): string {
   return clientId ? `client ${shortLine(clientId)}` : 'a client without an id'
 }
 
+/** Returns the option with which a wait leaves a group or client out. */
+export function ignoreText(name: string): string {
+  // A random part is not the same in the next run.
+  const stable = name.replace(/[\da-f]{8}-[\da-f]{4}-[\s\S]*/, '*')
+  return `ignore: [${JSON.stringify(stable.length > SHOWN_NAME ? `${stable.slice(0, SHOWN_NAME)}*` : stable)}]`
+}
+
+/** Says what the broker has seen of a group that is not known to be ready for a topic. */
+export function unreadyText(known: KnownConsumers, group: KnownGroup, topic: string): string {
+  const [seen = 'has no settled assignment'] = [...group.members].flatMap((member) =>
+    [...member.assigned.keys()].flatMap((name) => {
+      if (topicIn(name) !== topic || known.hasFetched(member, name)) return []
+      return known.positionsOfMembers(member.client.id, name).length > 0
+        ? `has got ${name}, whose fetches may be those of another consumer with its client id`
+        : `has got ${name}, and has not fetched it at a valid offset since`
+    }),
+  )
+  return `group ${shortLine(group.groupId)} ${seen}. If it is slow, raise timeoutMs. If it is paused, pass ${ignoreText(group.groupId)}.`
+}
+
+/** Says what the broker has seen in place of a fetch of a partition. */
+export function unreadText(index: number, poller?: string, readIndex?: number): string {
+  const seen = `no consumer fetches partition ${index}`
+  if (poller !== undefined) {
+    return `${seen}, but ${clientText(poller)} keeps asking for its end. If that is a reader in batches, such as Spark, pass waitForFetch: false.`
+  }
+  if (readIndex === undefined) return `${seen}. If one is still starting, raise timeoutMs.`
+  return `${seen}, but one fetches partition ${readIndex}. If that is all that it reads, pass partition: ${readIndex}.`
+}
+
 /** Returns a text if a consumer will not notice that its topic is there. */
 export function missedText(known: KnownConsumers, topic: string): string | undefined {
   const sender = known.missedTopics.get(topic)
@@ -61,7 +92,7 @@ function groupLines(known: KnownConsumers, groupId: string | undefined): string[
 export function commitLines(known: KnownConsumers, groupId: string): string[] {
   const group = known.groups.get(groupId)
   const members = group === undefined ? [] : known.liveMembersOf(group)
-  return members.some(({ isKafkajs }) => !isKafkajs) ? [COMMITS_LATER] : []
+  return members.some(({ showsEndBy }) => showsEndBy !== 'commit and fetch') ? [COMMITS_LATER] : []
 }
 
 /** Returns a line if nobody reads some of the topics to which the test has written. */

@@ -8,13 +8,13 @@ import { topicOf, type Watch, type Watches } from '../check/rule.ts'
 import { isUserTopic } from '../topics.ts'
 import {
   type FetchPosition,
-  IDLE_GAP_MS,
   type KnownConsumers,
   type KnownFetcher,
   MAX_KNOWN,
   MAX_PARTITIONS,
   partitionName,
 } from './known-consumers.ts'
+import { IDLE_GAP_MS, isOfGroup } from './verdicts.ts'
 
 const FIRST_VERSION_WITH_IDS = 13
 
@@ -40,11 +40,14 @@ export class FetchWatch {
     }
   }
 
-  readonly #acknowledge = (_: unknown, { topics }: Requests['ShareFetch' | 'ShareAcknowledge']) => {
-    const hasAny = topics.some(({ partitions }) =>
-      partitions.some((it) => it.acknowledgementBatches.length > 0),
-    )
-    if (hasAny) this.#known.handledAtMs = this.#known.clock.monotonicMs()
+  readonly #acknowledge = (
+    { broker }: RequestContext,
+    { topics }: Requests['ShareFetch' | 'ShareAcknowledge'],
+  ) => {
+    for (const { topicId, partitions } of topics) {
+      if (!partitions.some((it) => it.acknowledgementBatches.length > 0)) continue
+      this.#known.noteWork(topicOf(broker, undefined, topicId)?.name ?? '')
+    }
   }
 
   readonly #fetch: Watch<'Fetch'> = (context, request, onResponse) => {
@@ -53,7 +56,7 @@ export class FetchWatch {
     const fetcher = this.#fetcherOf(context)
     const nowMs = clock.monotonicMs()
     if (fetcher.mayPauseForHandler && nowMs > fetcher.answeredAtMs + IDLE_GAP_MS) {
-      this.#known.handledAtMs = nowMs
+      for (const it of fetcher.positions.values()) if (it.hasWorked) this.#known.noteWork(it.topic)
       fetcher.mayPauseForHandler = false
     }
     const positionIn = (topic: string | undefined, topicId: string | undefined, index = 0) =>
@@ -92,7 +95,9 @@ export class FetchWatch {
           if (!records?.length || position.hasGotRecords) continue
           fetcher.mayPauseForHandler = true
           position.hasGotRecords = true
+          position.hasWorked = true
           position.gotAtMs = fetcher.answeredAtMs
+          this.#known.noteWork(position.topic)
           this.#known.deliveredAtMs = fetcher.answeredAtMs
         }
       }
@@ -133,6 +138,7 @@ export class FetchWatch {
       isAsked: false,
       askedAtMs: 0,
       hasGotRecords: false,
+      hasWorked: false,
       gotAtMs: Number.NEGATIVE_INFINITY,
       awaitedSinceMs: undefined,
     }
@@ -140,19 +146,16 @@ export class FetchWatch {
     return position
   }
 
-  /** A fetch names no group. It counts for a member with its client id that lacks a connection. */
   #isOfGroup({ clientId, brokerId }: KnownFetcher, topic: string, name: string): boolean {
     const known = this.#known
-    const leftAtMs = known.clients.get(clientId)?.leftAtMs ?? Number.NEGATIVE_INFINITY
-    const taken = [...known.fetchers.values()].filter((other) => {
-      const position = other.positions.get(name)
-      const isSame = other.clientId === clientId && other.brokerId === brokerId
-      if (!isSame || !position?.isOfGroup) return false
-      // A fetch from before a member left may be that member's last, even if it still waits.
-      return position.askedAtMs > leftAtMs && known.isReading(position)
+    const others = known.positionsOfMembers(clientId, name)
+    return isOfGroup({
+      memberCount: known.membersWith(clientId).filter((it) => it.topics.includes(topic)).length,
+      leftAtMs: known.clients.get(clientId)?.leftAtMs ?? Number.NEGATIVE_INFINITY,
+      fetchedAtMs: others.flatMap((it) =>
+        it.fetcher.brokerId === brokerId && known.isReading(it) ? it.askedAtMs : [],
+      ),
     })
-    const members = known.membersWith(clientId).filter(({ topics }) => topics.includes(topic))
-    return members.length > taken.length
   }
 }
 

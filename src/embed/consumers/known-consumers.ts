@@ -4,15 +4,12 @@ import { keepNewest } from '../../base/keep-newest.ts'
 import { NameMap } from '../../base/name-map.ts'
 import type { Caller } from '../../broker/api/request-context.ts'
 import type { Clock } from '../../env/env.ts'
+import { haveFetched, IDLE_GAP_MS, NEXT_REQUEST_MS } from './verdicts.ts'
 
 /** The most known groups, client ids, connections, or members of a group. The oldest make room. */
 export const MAX_KNOWN = 1_000
 /** The most partitions that are known of one group or client id. */
 export const MAX_PARTITIONS = 10_000
-/** How long a consumer may take from the end of a fetch to its next request. */
-const NEXT_FETCH_MS = 2_000
-/** The same for a consumer that has nothing else to do. */
-export const IDLE_GAP_MS = 50
 
 /** What the consumers with one client id have done. Fetch and ListOffsets name no group. */
 export class KnownClient {
@@ -63,12 +60,23 @@ export interface FetchPosition {
   /** True if the client was sent the records at `offset`. */
   hasGotRecords: boolean
   gotAtMs: number
+  /** True if it has got records since the topic was last cleared. */
+  hasWorked: boolean
   /** Since when the calls of the test have waited for a fetch at a valid offset. */
   awaitedSinceMs: number | undefined
 }
 
+/** A connection without a group that asks for the ends of partitions, as the driver of Spark does. */
+export interface KnownPoller {
+  readonly clientId: string
+  /** The first end that it was told. `isReader` is set when a test has waited for it. */
+  readonly partitions: Map<string, { firstEnd: number; isRepeated: boolean; isReader: boolean }>
+}
+
 export interface AssignedPartition {
   readonly topic: string
+  readonly assignedAtMs: number
+  hasFetched: boolean
   /**
    * The ListOffsets requests that the member must still send to have its position. Undefined until
    * it has asked for its committed offset.
@@ -79,7 +87,6 @@ export interface AssignedPartition {
 /** A consumer, which stays known when the coordinator has removed it, since it will join again. */
 export interface KnownMember {
   readonly client: KnownClient
-  readonly isKafkajs: boolean
   memberId: string
   /** The connection to the coordinator. Undefined if a restore has closed it. */
   caller: Caller | undefined
@@ -122,6 +129,9 @@ export class KnownGroup {
   }
 }
 
+export type TopicFilter = (topic: string) => boolean
+const ALL_TOPICS: TopicFilter = () => true
+
 interface Sender {
   readonly caller: Caller
   readonly clientId: string | null
@@ -142,6 +152,7 @@ export class KnownConsumers {
   /** The connections that have looked for the coordinator of a group, or joined one. */
   readonly ofConsumers = new WeakSet<Caller>()
   readonly fetchers = new Map<Caller, KnownFetcher>()
+  readonly pollers = new Map<Caller, KnownPoller>()
   /** The latest write to each topic. One of `produce` has no client id. */
   readonly writes = new Map<
     string,
@@ -149,12 +160,10 @@ export class KnownConsumers {
   >()
   /** The warnings about the last reset, for the error of a wait. */
   readonly harmsOfReset = new Set<string>()
-  /** When any consumer last got new records, and when any last committed a new offset. */
+  /** When any consumer last got new records. */
   deliveredAtMs = Number.NEGATIVE_INFINITY
-  committedAtMs = Number.NEGATIVE_INFINITY
-  /** When a fetch or an acknowledgement last suggested that a handler has just ended. */
-  handledAtMs = Number.NEGATIVE_INFINITY
-  clearedAtMs = Number.NEGATIVE_INFINITY
+  /** When a consumer last got records of each topic, committed them, or seemed to end a handler. */
+  readonly workedAtMs = new Map<string, number>()
 
   constructor(clock: Clock) {
     this.clock = clock
@@ -194,10 +203,10 @@ export class KnownConsumers {
   }
 
   /** Returns the members of all groups that have this client id, and may still run. */
-  membersWith(clientId: string, exceptGroups: readonly string[] = []): KnownMember[] {
+  membersWith(clientId: string, ignore?: readonly string[]): KnownMember[] {
     const nowMs = this.clock.monotonicMs()
     return [...this.groups.values()]
-      .flatMap(({ groupId, members }) => (exceptGroups.includes(groupId) ? [] : [...members]))
+      .flatMap(({ groupId, members }) => (isIgnored(groupId, ignore) ? [] : [...members]))
       .filter(
         ({ client, caller, dueMs }) => client.id === clientId && (!caller?.closed || nowMs < dueMs),
       )
@@ -210,20 +219,57 @@ export class KnownConsumers {
     )
   }
 
+  /** Returns the open connections with which the members that have this client id fetch. */
+  positionsOfMembers(clientId: string, name: string): FetchPosition[] {
+    return [...this.fetchers.values()].flatMap(({ caller, clientId: id, positions }) => {
+      const position = id === clientId && !caller.closed ? positions.get(name) : undefined
+      return position?.isOfGroup && position.errorCode === ErrorCode.NONE ? position : []
+    })
+  }
+
+  /** Reports whether a member has fetched its partition at a valid offset since it got it. */
+  hasFetched(member: KnownMember, name: string): boolean {
+    const { client, assigned } = member
+    const partition = assigned.get(name)
+    if (partition === undefined || partition.hasFetched) return true
+    const others = this.membersWith(client.id).filter((it) => it !== member && !it.caller?.closed)
+    partition.hasFetched = haveFetched({
+      leftAtMs: client.leftAtMs,
+      assignedAtMs: [member, ...others].flatMap((it) => it.assigned.get(name)?.assignedAtMs ?? []),
+      fetchedAtMs: this.positionsOfMembers(client.id, name).map((it) => it.askedAtMs),
+    })
+    return partition.hasFetched
+  }
+
+  /** Returns the clients that have asked for the end of a partition more than once. */
+  pollersOf(name: string) {
+    return [...this.pollers].flatMap(([{ closed }, { clientId, partitions }]) => {
+      const seen = partitions.get(name)
+      return !closed && seen?.isRepeated ? { clientId, seen } : []
+    })
+  }
+
+  /** Returns how long ago the last fetch at this position has ended, or 0 while it fetches. */
+  silentMs({ fetcher, isAsked, askedAtMs }: FetchPosition): number {
+    if (isAsked && fetcher.openFetches > 0) return 0
+    const silentMs = this.clock.monotonicMs() - (isAsked ? fetcher.answeredAtMs : askedAtMs)
+    return isAsked && silentMs < IDLE_GAP_MS ? 0 : silentMs
+  }
+
   /** Reports whether a fetch waits at this position, or has only just ended. */
-  isReading({ fetcher, isAsked, errorCode }: FetchPosition): boolean {
+  isReading(position: FetchPosition): boolean {
+    const { fetcher, isAsked, errorCode } = position
     if (!isAsked || errorCode !== ErrorCode.NONE || fetcher.caller.closed) return false
-    return fetcher.openFetches > 0 || this.clock.monotonicMs() < fetcher.answeredAtMs + IDLE_GAP_MS
+    return this.silentMs(position) === 0
   }
 
   /** Reports whether the last fetch is so recent that the client may be about to send another. */
-  mayFetchAgain({ fetcher, isAsked, askedAtMs }: FetchPosition): boolean {
-    if (isAsked && fetcher.openFetches > 0) return true
-    return this.clock.monotonicMs() < (isAsked ? fetcher.answeredAtMs : askedAtMs) + NEXT_FETCH_MS
+  mayFetchAgain(position: FetchPosition): boolean {
+    return this.silentMs(position) < NEXT_REQUEST_MS
   }
 
   forgetClosedFetchers(): void {
-    const limitMs = this.clock.monotonicMs() - NEXT_FETCH_MS
+    const limitMs = this.clock.monotonicMs() - NEXT_REQUEST_MS
     for (const { caller, answeredAtMs } of this.fetchers.values()) {
       if (caller.closed && answeredAtMs < limitMs) this.fetchers.delete(caller)
     }
@@ -234,14 +280,24 @@ export class KnownConsumers {
     keepNewest(this.writes.set(topic, { clientId, atMs: this.clock.monotonicMs() }), MAX_PARTITIONS)
   }
 
-  /** Forgets the records that `clearRecords` has removed, and the work on the others. */
-  noteCleared(kept: ReadonlySet<string>): void {
-    this.clearedAtMs = this.clock.monotonicMs()
-    this.writes.clear()
-    for (const client of this.clients.values()) client.fetchedTo.clear()
+  noteWork(topic: string): void {
+    this.workedAtMs.delete(topic)
+    keepNewest(this.workedAtMs.set(topic, this.clock.monotonicMs()), MAX_PARTITIONS)
+  }
+
+  /** Forgets the work on the topics that `clearRecords` has waited for, and the removed records. */
+  noteCleared(isFinished: TopicFilter, isRemoved: TopicFilter): void {
+    const forget = (names: Map<string, unknown> | Set<string>, isMeant: TopicFilter) => {
+      for (const name of names.keys()) if (isMeant(topicIn(name))) names.delete(name)
+    }
+    for (const topic of this.writes.keys()) if (isFinished(topic)) this.writes.delete(topic)
+    for (const { positions } of this.fetchers.values()) {
+      for (const position of positions.values()) position.hasWorked &&= !isFinished(position.topic)
+    }
+    for (const { fetchedTo } of this.clients.values()) forget(fetchedTo, isFinished)
     for (const { startedAt, skipsWrites } of this.groups.values()) {
-      skipsWrites.clear()
-      for (const name of startedAt.keys()) if (!kept.has(topicIn(name))) startedAt.delete(name)
+      forget(skipsWrites, isFinished)
+      forget(startedAt, isRemoved)
     }
   }
 
@@ -255,7 +311,8 @@ export class KnownConsumers {
   /** Forgets all offsets, and the groups that nobody will join again. */
   reset(): void {
     const nowMs = this.clock.monotonicMs()
-    this.noteCleared(new Set())
+    this.noteCleared(ALL_TOPICS, ALL_TOPICS)
+    this.pollers.clear()
     this.harmsOfReset.clear()
     for (const group of this.groups.values()) {
       for (const each of [group.committed, group.unreadyTopics]) each.clear()
@@ -263,8 +320,8 @@ export class KnownConsumers {
       // Under a fixed date kafkajs sends no heartbeats, but an error of its fetch makes it rejoin.
       for (const member of group.members) {
         const { fetchedAtMs, fetchWaitMs } = member.client
-        const isFetching = nowMs < fetchedAtMs + fetchWaitMs + NEXT_FETCH_MS
-        if (isFetching) member.dueMs = Math.max(member.dueMs, nowMs + NEXT_FETCH_MS)
+        const isFetching = nowMs < fetchedAtMs + fetchWaitMs + NEXT_REQUEST_MS
+        if (isFetching) member.dueMs = Math.max(member.dueMs, nowMs + NEXT_REQUEST_MS)
       }
       if (!group.find(({ caller }) => !caller?.closed)) this.groups.delete(group.groupId)
     }
@@ -278,6 +335,11 @@ export function partitionName(topic: string, partition: number): string {
 /** Returns the topic in a result of `partitionName`. */
 export function topicIn(name: string): string {
   return name.slice(0, name.lastIndexOf('-'))
+}
+
+/** Reports whether the option `ignore` has a group or client id. It may end a prefix with `*`. */
+export function isIgnored(name: string, ignore: readonly string[] = []): boolean {
+  return ignore.some((it) => (it.endsWith('*') ? name.startsWith(it.slice(0, -1)) : name === it))
 }
 
 /** Returns an entry, and makes it the last one to be forgotten. */

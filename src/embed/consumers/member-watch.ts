@@ -1,6 +1,5 @@
 import { ErrorCode, type Requests, type ResponseDrafts } from '#protocol'
 import { keepNewest } from '../../base/keep-newest.ts'
-import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import {
   readAssignment,
@@ -22,7 +21,7 @@ const LATE_MS = 1_000
 /** kafkajs joins again only after a sleep of 5 s, if one of the nodes has nothing for it. */
 const REJOIN_MS = 6_000
 /** How long a client may take from one step of its start to the next. */
-const NEXT_REQUEST_MS = 200
+const NEXT_STEP_MS = 200
 /** librdkafka looks for its coordinator before it has a subscription, and joins by a timer. */
 export const FIRST_JOIN_MS = 3_000
 const GROUP_KEY = 0
@@ -56,7 +55,7 @@ export class MemberWatch {
         known.lookups.set(groupId, { caller, clientId })
         keepNewest(known.lookups, MAX_KNOWN)
         known.expected.delete(`client ${clientId}`)
-        const withinMs = isLibrdkafka(caller) ? FIRST_JOIN_MS : NEXT_REQUEST_MS
+        const withinMs = isLibrdkafka(caller) ? FIRST_JOIN_MS : NEXT_STEP_MS
         known.expect(`group ${groupId}`, withinMs)
       },
       DescribeGroups: (_, { groups }) => known.expected.delete(`group ${groups[0]}`),
@@ -90,7 +89,7 @@ export class MemberWatch {
     }
     if (names.length === 0 || this.#informed.has(caller)) return
     this.#informed.add(caller)
-    this.#known.expect(`client ${clientId}`, NEXT_REQUEST_MS)
+    this.#known.expect(`client ${clientId}`, NEXT_STEP_MS)
   }
 
   readonly #join: Watch<'JoinGroup'> = (context, request, onResponse) => {
@@ -190,7 +189,6 @@ export class MemberWatch {
     const member: KnownMember = {
       client,
       caller,
-      isKafkajs: isKafkajs(context),
       memberId: request.memberId,
       state: 'joining',
       dueMs: nowMs + LATE_MS,
@@ -212,16 +210,18 @@ export class MemberWatch {
 
   #assign(group: KnownGroup, member: KnownMember, assignment: Assignment): void {
     const kept = member.isCooperative ? member.assigned : undefined
+    const assignedAtMs = this.#known.clock.monotonicMs()
     member.assigned = new Map()
     for (const { topic, partitions } of assignment) {
       for (const name of partitions.map((partition) => partitionName(topic, partition))) {
-        member.assigned.set(name, kept?.get(name) ?? { topic, lookUps: undefined })
+        const added = { topic, assignedAtMs, hasFetched: false, lookUps: undefined }
+        member.assigned.set(name, kept?.get(name) ?? added)
       }
     }
     // A subscription by pattern shows its topics only here.
     member.topics = [...new Set([...member.topics, ...assignment.map(({ topic }) => topic)])]
     member.state = 'assigned'
-    member.steppedAtMs = this.#known.clock.monotonicMs()
+    member.steppedAtMs = assignedAtMs
     group.awaitedSinceMs = undefined
     this.#known.expected.delete(`group ${group.groupId}`)
   }

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { escapeControls } from '../../base/escape-controls.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import { LATEST } from '../../broker/replica/fetch/offset-lookup.ts'
@@ -10,6 +11,7 @@ import {
   type KnownConsumers,
   type KnownGroup,
   type KnownMember,
+  MAX_KNOWN,
   MAX_PARTITIONS,
   partitionName,
 } from './known-consumers.ts'
@@ -72,39 +74,51 @@ export class PositionWatch {
       const assigned = member?.assigned.get(name)
       if (member === undefined || assigned === undefined || assigned.lookUps === 0) continue
       const log = context.broker.replicas.find(topic, false, partitionIndex)?.log
-      // kafkajs looks the offset up once for each node, and the last answer counts.
-      const earlier = member.isKafkajs && committedOffset < 0 ? (assigned.lookUps ?? 0) : 0
-      assigned.lookUps = committedOffset < (log?.logStartOffset ?? 0) ? earlier + 1 : 0
+      assigned.lookUps =
+        committedOffset < (log?.logStartOffset ?? 0) ? (assigned.lookUps ?? 0) + 1 : 0
       member.steppedAtMs = known.clock.monotonicMs()
     }
   }
 
   readonly #listOffsets: Watch<'ListOffsets'> = (context, request, onResponse) => {
-    if (!this.#known.clients.has(context.clientId ?? '')) return
+    const known = this.#known
     onResponse((response) => {
       const asked = new Map([...served(context, request.topics)].map(([name, it]) => [name, it]))
-      const candidates = [...this.#known.groups.values()].flatMap((group) =>
+      const candidates = [...known.groups.values()].flatMap((group) =>
         this.#membersOf(context, group).map((member) => ({ group, member })),
       )
       for (const [name, { offset = 0, partitionIndex = 0 }, topic] of served(
         context,
         response?.topics,
       )) {
+        const isEnd = asked.get(name)?.timestamp === LATEST
+        if (isEnd && candidates.length === 0) this.#polled(context, name, offset)
+        const starting = candidates.filter(({ member }) => !known.hasFetched(member, name))
+        for (const { member } of starting) member.steppedAtMs = known.clock.monotonicMs()
         const { group, member } =
-          candidates.findLast((each) => each.member.assigned.get(name)?.lookUps) ?? {}
+          starting.findLast((each) => each.member.assigned.get(name)?.lookUps) ?? {}
         const assigned = member?.assigned.get(name)
-        if (group === undefined || member === undefined || !assigned?.lookUps) continue
+        if (group === undefined || !assigned?.lookUps) continue
         assigned.lookUps--
-        member.steppedAtMs = this.#known.clock.monotonicMs()
         const log = context.broker.replicas.find(topic, false, partitionIndex)?.log
-        if (asked.get(name)?.timestamp !== LATEST || offset <= (log?.logStartOffset ?? 0)) continue
+        if (!isEnd || offset <= (log?.logStartOffset ?? 0)) continue
         keepNewest(group.startedAt.set(name, offset), MAX_PARTITIONS)
-        if (this.#known.writes.has(topic)) keepNewest(group.skipsWrites.add(name), MAX_PARTITIONS)
+        if (known.writes.has(topic)) keepNewest(group.skipsWrites.add(name), MAX_PARTITIONS)
         if (!group.unreadyTopics.delete(topic)) continue
         const start = startText(group, name, offset)
         warn(escapeControls(`the test has stopped waiting for a slow consumer: ${start}`))
       }
     })
+  }
+
+  #polled({ caller, clientId }: RequestContext, name: string, firstEnd: number): void {
+    const { pollers } = this.#known
+    const added = () => ({ clientId: clientId ?? '', partitions: new Map() })
+    if (!pollers.has(caller)) for (const it of pollers.keys()) if (it.closed) pollers.delete(it)
+    const { partitions } = getOrMake(pollers, caller, added)
+    const seen = { firstEnd, isReader: false, ...partitions.get(name) }
+    keepNewest(partitions.set(name, { ...seen, isRepeated: partitions.has(name) }), MAX_PARTITIONS)
+    keepNewest(pollers, MAX_KNOWN)
   }
 
   readonly #fetch: Watch<'Fetch'> = (context, { maxWaitMs }, onResponse) => {
@@ -137,9 +151,9 @@ export class PositionWatch {
     const { committed } = this.#known.groups.get(groupId) ?? {}
     if (committed === undefined) return
     const accepted = new Set([...served(context, answered)].map(([name]) => name))
-    for (const [name, { committedOffset = -1 }] of served(context, sent)) {
+    for (const [name, { committedOffset = -1 }, topic] of served(context, sent)) {
       if (!accepted.has(name) || committed.get(name) === committedOffset) continue
-      this.#known.committedAtMs = this.#known.clock.monotonicMs()
+      this.#known.noteWork(topic)
       keepNewest(committed.set(name, committedOffset), MAX_PARTITIONS)
     }
   }

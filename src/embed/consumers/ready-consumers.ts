@@ -4,24 +4,25 @@ import { unlessRefused } from '../../broker/group/unless-refused.ts'
 import { warn } from '../../env/node/warning.ts'
 import { NotYet, poll } from '../../env/until.ts'
 import type { ClusterView } from '../cluster-view.ts'
-import { shortLine } from '../failure-text.ts'
+import type { WaitForConsumerOptions } from '../contract.ts'
 import { coordinatorOf, describeGroup } from '../groups.ts'
-import { clientText, missedText } from './consumer-text.ts'
-import type { FetchPosition, KnownConsumers, KnownGroup, KnownMember } from './known-consumers.ts'
+import { clientText, missedText, unreadText, unreadyText } from './consumer-text.ts'
+import {
+  type FetchPosition,
+  isIgnored,
+  type KnownConsumers,
+  type KnownGroup,
+  type KnownMember,
+  partitionName,
+  type TopicFilter,
+} from './known-consumers.ts'
 import { FIRST_JOIN_MS } from './member-watch.ts'
+import { type Readiness, readinessOf } from './verdicts.ts'
 
 /** The limit of one wait, and of all waits for one rebalance. */
 const LONGEST_MS = 10_000
-/** How long a member with partitions may take for each request that leads to its positions. */
-const LOOK_UP_MS = 2_000
-/** How long a member with positions may take to fetch. One that is paused never does. */
-const FIRST_FETCH_MS = 50
-/** How long a consumer without a group may take to replace an offset that is gone. */
+/** How long a consumer may take to replace an offset that is gone. */
 const NEW_OFFSET_MS = 3_000
-
-/** A group is late if it is not ready, and is no longer waited for. */
-type Readiness = 'ready' | 'awaited' | 'late'
-type TopicFilter = (topic: string) => boolean
 
 /**
  * Waits until consumers would get a new record. A group without committed offsets starts at the
@@ -57,32 +58,48 @@ export class ReadyConsumers {
   }
 
   /** Finds out whether a consumer would read a new record in each partition, or in the given one. */
-  async wouldRead(name: string, partition: number | undefined): Promise<true | NotYet> {
+  async wouldRead(
+    name: string,
+    partition: number | undefined,
+    { ignore, waitForFetch }: WaitForConsumerOptions = {},
+  ): Promise<true | NotYet> {
     const known = this.#known
     const notYet = (reason: string) =>
-      new NotYet(`a record in ${name} would not be read: ${reason}`)
+      new NotYet(`nothing shows that a record in ${name} would be read: ${reason}`)
     const topic = this.#view.image.topicsByName.get(name)
     if (topic === undefined) return notYet(`there is no such topic${this.#view.nearestTopic(name)}`)
     if (partition !== undefined) this.#view.partition(topic, Number(partition))
     const isWanted = (each: string) => each === name
-    const groups = [...known.groups.values()].filter((it) => it.find(readerOf(isWanted)))
-    const ofTopic = () => known.positions.filter((it) => it.topic === name)
-    const isRead = (it: FetchPosition) => it.topicId === topic.topicId && known.isReading(it)
+    const counts = (it: KnownMember) => readerOf(isWanted)(it) && !isIgnored(it.client.id, ignore)
+    const groups = [...known.groups.values()].filter(
+      (it) => it.find(counts) && !isIgnored(it.groupId, ignore),
+    )
     for (const group of groups) {
-      const isReady = (await this.#readiness(group, isWanted)) === 'ready'
-      if (!isReady) return notYet(`group ${shortLine(group.groupId)} does not know where it starts`)
+      if ((await this.#readiness(group, isWanted)) === 'ready') continue
+      return notYet(unreadyText(known, group, name))
     }
-    const lost = ofTopic().find((it) => this.#awaitsOffset(it))
+    const positions = known.positions.filter(
+      (it) => it.topic === name && !isIgnored(it.fetcher.clientId, ignore),
+    )
+    const lost = positions.find((it) => this.#awaitsOffset(it))
     if (lost) return notYet(`${clientText(lost.fetcher.clientId)} has no valid offset`)
     if (groups.some((it) => it.type === 'share' && this.#topicsOf(it, isWanted).length > 0))
       return true
     // The last fetch of a member outlasts its place in the group.
     const isOwned = (it: FetchPosition) =>
       !it.isOfGroup || groups.some((group) => group.find(({ assigned }) => assigned.has(it.name)))
-    const read = new Set(ofTopic().flatMap((it) => (isRead(it) && isOwned(it) ? it.index : [])))
-    const wanted = partition === undefined ? [...topic.partitions.keys()] : [Number(partition)]
-    const unread = wanted.find((index) => !read.has(index))
-    return unread === undefined || notYet(`no consumer fetches partition ${unread}`)
+    const isRead = (it: FetchPosition) => it.topicId === topic.topicId && known.isReading(it)
+    const read = new Set(positions.flatMap((it) => (isRead(it) && isOwned(it) ? it.index : [])))
+    for (const index of partition === undefined ? topic.partitions.keys() : [Number(partition)]) {
+      const pollers = known
+        .pollersOf(partitionName(name, index))
+        .filter(({ clientId }) => !isIgnored(clientId, ignore))
+      const readers = waitForFetch === false ? pollers : []
+      for (const { seen } of readers) seen.isReader = true
+      if (read.has(index) || readers.length > 0) continue
+      return notYet(unreadText(index, pollers[0]?.clientId, [...read][0]))
+    }
+    return true
   }
 
   /** Resolves when no client seems about to join a group, or to fetch for the first time. */
@@ -96,11 +113,11 @@ export class ReadyConsumers {
     })
   }
 
-  /** Reports whether a consumer without a group has lost its offset, and is still waited for. */
+  /** Reports whether a consumer has lost its offset, and is still waited for. */
   #awaitsOffset(position: FetchPosition): boolean {
     const { topic, topicId, errorCode, isOfGroup } = position
     const isDeleted = this.#view.image.topicsByName.get(topic)?.topicId !== topicId
-    if (isOfGroup || !(isDeleted || errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)) return false
+    if (isDeleted ? isOfGroup : errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return false
     const nowMs = this.#known.clock.monotonicMs()
     if (this.#known.mayFetchAgain(position)) position.awaitedSinceMs ??= nowMs
     return position.awaitedSinceMs !== undefined && nowMs - position.awaitedSinceMs < NEW_OFFSET_MS
@@ -136,7 +153,13 @@ export class ReadyConsumers {
     }
     group.awaitedSinceMs = undefined
     if (group.type === 'share') return 'ready'
-    const found = [...group.members].filter(reads).map((it) => positions(it, isWanted, nowMs))
+    const found = [...group.members].filter(reads).flatMap((member) =>
+      [...member.assigned].map(([name, { topic, lookUps }]) => {
+        if (!isWanted(topic)) return 'ready'
+        const hasFetched = this.#known.hasFetched(member, name)
+        return readinessOf({ hasFetched, lookUps, silentMs: nowMs - member.steppedAtMs })
+      }),
+    )
     return found.find((it) => it === 'awaited') ?? found.find((it) => it === 'late') ?? 'ready'
   }
 
@@ -187,15 +210,4 @@ export class ReadyConsumers {
 
 function readerOf(isWanted: TopicFilter): (member: KnownMember) => boolean {
   return ({ caller, topics }) => !caller?.closed && topics.some(isWanted)
-}
-
-function positions(member: KnownMember, isWanted: TopicFilter, nowMs: number): Readiness {
-  const { assigned, steppedAtMs, client } = member
-  for (const { topic, lookUps } of assigned.values()) {
-    if (lookUps === 0 || !isWanted(topic)) continue
-    return nowMs - steppedAtMs < LOOK_UP_MS ? 'awaited' : 'late'
-  }
-  // Some clients look up both ends of a partition, one after the other.
-  const mayAskAgain = client.fetchedAtMs < steppedAtMs && nowMs - steppedAtMs < FIRST_FETCH_MS
-  return mayAskAgain ? 'awaited' : 'ready'
 }

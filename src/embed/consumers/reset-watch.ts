@@ -7,12 +7,11 @@ import { shortLine } from '../failure-text.ts'
 import { clientText } from './consumer-text.ts'
 import { askedIn } from './fetch-watch.ts'
 import { type FetchPosition, type KnownConsumers, MAX_KNOWN } from './known-consumers.ts'
+import { HANDLER_MS } from './verdicts.ts'
 
 const REMEDY = 'While an application runs, use clearRecords or DELETE /v1/test/records instead.'
 /** A client that copes with a reset has the new id of its topic, and a new offset, by this time. */
 const RECOVERY_MS = 3_500
-/** For this long after it got records, a consumer that fetches ahead may be in its handler. */
-const HANDLER_MS = 5_000
 
 interface Deleted {
   readonly position: FetchPosition

@@ -9,14 +9,16 @@ import { shortLine } from '../failure-text.ts'
 import { coordinatorOf } from '../groups.ts'
 import type { Instruments } from '../instruments.ts'
 import { RecordReader } from '../records/record-reader.ts'
-import { clientText } from './consumer-text.ts'
+import { clientText, ignoreText } from './consumer-text.ts'
 import {
   type FetchPosition,
+  isIgnored,
   type KnownConsumers,
   type KnownGroup,
   type KnownMember,
   partitionName,
 } from './known-consumers.ts'
+import { progressOf } from './verdicts.ts'
 
 /** The time for a write that a handler has begun, and has not awaited. */
 const SHORT_QUIET_MS = 150
@@ -64,12 +66,13 @@ export class UnfinishedWork {
     const positions = [...this.#positions.values()].flat()
     // What is known of a group says more than the position of its member.
     const unnamed = lines.length === 0 ? positions : positions.filter((it) => !it.isOfGroup)
+    lines.push(...this.#ofPollers())
     const all = [...lines, ...unnamed.flatMap((it) => this.#ofPosition(it) ?? [])]
     return all.length > 0 ? all : this.#ofRecentActivity(cleared)
   }
 
   #isIgnored(name: string): boolean {
-    return this.#options.ignore?.includes(name) === true
+    return isIgnored(name, this.#options.ignore)
   }
 
   #allowForHandler(clientId: string): void {
@@ -87,6 +90,7 @@ export class UnfinishedWork {
     )
     if (members.length === 0 || this.#isIgnored(groupId)) return []
     const subject = `group ${shortLine(groupId)}`
+    const hint = stuckText(groupId)
     const coordinator = await coordinatorOf(this.#view, groupId)
     if (coordinator instanceof NotYet) return [coordinator.complaint()]
     const topics = new Set(members.flatMap((member) => member.topics))
@@ -105,7 +109,7 @@ export class UnfinishedWork {
       if (isCommitted) {
         // aiokafka, for one, commits during its handler, but does not fetch.
         const mustFetch = hasGotRecords && member.showsEndBy !== 'commit' && !member.caller?.closed
-        if (mustFetch && !isAtEnd()) this.#doubts.push(stoppedText(subject, name))
+        if (mustFetch && !isAtEnd()) this.#doubts.push(`${stoppedText(subject, name)}. ${hint}`)
         continue
       }
       const needsNoCommit =
@@ -113,10 +117,10 @@ export class UnfinishedWork {
         this.#options.waitForCommits === false ||
         (member?.showsEndBy === 'commit and fetch' && committed.size === 0)
       if (!isAtEnd()) {
-        lines.push(`${subject} has not finished ${placeText(name, offset, source)}`)
+        lines.push(`${subject} has not finished ${placeText(name, offset, source)}. ${hint}`)
       } else if (!needsNoCommit) {
-        const hint = 'a group that never commits needs waitForCommits: false'
-        lines.push(`${subject} has not committed ${placeText(name, offset, source)}; ${hint}`)
+        const option = 'If it never commits, or not after a failure, pass waitForCommits: false.'
+        lines.push(`${subject} has not committed ${placeText(name, offset, source)}. ${option}`)
       }
     }
     const isOwed = this.#instruments.chaosAndCheck?.chaos?.awaitsRedelivery(groupId, undefined)
@@ -124,14 +128,43 @@ export class UnfinishedWork {
   }
 
   /** Members of several groups may have one client id, and then all must be at the end. */
-  #fetchesAtEnd({ client }: KnownMember, name: string, { endOffset }: Source): boolean {
+  #fetchesAtEnd({ client }: KnownMember, name: string, source: Source): boolean {
     const owners = this.#known
       .membersWith(client.id, this.#options.ignore)
       .filter(({ assigned }) => assigned.has(name))
-    const atEnd = (this.#positions.get(name) ?? [])
-      .filter((it) => it.isOfGroup && it.fetcher.clientId === client.id)
-      .filter((it) => it.offset >= endOffset && this.#known.isReading(it))
+    const atEnd = this.#known
+      .positionsOfMembers(client.id, name)
+      .filter((it) => it.offset >= source.endOffset && this.#progressOf(it, source) === 'finished')
+      .filter((it) => it.askedAtMs > client.leftAtMs || this.#known.isReading(it))
     return atEnd.length >= Math.max(1, owners.length)
+  }
+
+  #progressOf(position: FetchPosition, { endOffset }: Source) {
+    return progressOf({
+      isAtEnd: position.offset >= endOffset,
+      holdsRecords: position.hasGotRecords,
+      hasWorked: position.hasWorked,
+      silentMs: this.#known.silentMs(position),
+      quietMs: this.#options.quietMs,
+    })
+  }
+
+  /** A reader in batches learns of new records from the end of a partition, and only then fetches. */
+  #ofPollers(): string[] {
+    return [...this.#sources].flatMap(([name, source]) => {
+      const readers = (this.#positions.get(name) ?? []).filter(
+        ({ isOfGroup, fetcher }) => !isOfGroup && !fetcher.isService,
+      )
+      if (readers.some((it) => it.offset >= source.endOffset)) return []
+      const hasReader = readers.some(
+        ({ fetcher }) => !fetcher.caller.closed && !this.#isIgnored(fetcher.clientId),
+      )
+      return this.#known.pollersOf(name).flatMap(({ clientId, seen }) => {
+        const isAwaited = (seen.isReader || hasReader) && seen.firstEnd < source.endOffset
+        if (!isAwaited || this.#isIgnored(clientId)) return []
+        return `${clientText(clientId)} keeps asking for the end of ${name}, which no batch has fetched yet. ${stuckText(clientId)}`
+      })
+    })
   }
 
   async #ofShare({ shares }: GroupCoordinator, groupId: string, topics?: ReadonlySet<string>) {
@@ -153,9 +186,14 @@ export class UnfinishedWork {
 
   /** Describes open transactions, and webhooks, whose share groups have no members. */
   async #ofCoordinators(): Promise<string[]> {
+    const holdsUp =
+      this.#options.topics === undefined ||
+      [...this.#sources.values()].some(
+        ({ replica, endOffset }) => replica.log.lastStableOffset(endOffset) < endOffset,
+      )
     const ofNodes = this.#view.running.map(async ({ transactions, groups }) => {
       const open = await unlessRefused(
-        transactions.list((it) => /^(Ongoing|Prepare)/.test(it.state)),
+        transactions.list((it) => holdsUp && /^(Ongoing|Prepare)/.test(it.state)),
       )
       const listed = await unlessRefused(groups.list())
       if (open === undefined || listed === undefined) return ['a coordinator is still loading']
@@ -182,8 +220,7 @@ export class UnfinishedWork {
     const source = this.#sources.get(name)
     if (source === undefined || this.#isIgnored(clientId)) return undefined
     if (isOfGroup && (caller.closed || this.#isOfIgnoredGroup(position))) return undefined
-    const hasWorked = !isOfGroup && !caller.closed && position.gotAtMs > known.clearedAtMs
-    if (hasWorked) this.#allowForHandler(clientId)
+    if (position.hasWorked && !isOfGroup && !caller.closed) this.#allowForHandler(clientId)
     const mayHaveLeft =
       isOfGroup ||
       caller.closed ||
@@ -193,31 +230,42 @@ export class UnfinishedWork {
       !(position.isAsked || position.hasGotRecords)
     if (mayHaveLeft && !known.mayFetchAgain(position)) return undefined
     const subject = clientText(clientId)
-    if (offset < source.endOffset)
-      return `${subject} has not finished ${placeText(name, offset, source)}`
-    if (mayHaveLeft || !hasWorked || known.isReading(position)) return undefined
-    return stoppedText(subject, name)
+    const progress = this.#progressOf(position, source)
+    if (progress === 'behind') {
+      return `${subject} has not finished ${placeText(name, offset, source)}. ${stuckText(clientId)}`
+    }
+    if (mayHaveLeft || progress === 'finished') return undefined
+    return `${stoppedText(subject, name)}. It counts as finished after quietMs.`
   }
 
   #isOfIgnoredGroup({ fetcher, topic }: FetchPosition): boolean {
     const isOwner = (it: KnownMember) =>
       it.client.id === fetcher.clientId && it.topics.includes(topic)
-    return (this.#options.ignore ?? []).some((name) => this.#known.groups.get(name)?.find(isOwner))
+    const groups = [...this.#known.groups.values()]
+    return groups.some((it) => this.#isIgnored(it.groupId) && it.find(isOwner))
   }
 
   #ofRecentActivity(cleared: ReadonlySet<string>): string[] {
-    const { clock, writes, deliveredAtMs, committedAtMs, handledAtMs } = this.#known
-    const { quietMs = this.#quietMs } = this.#options
+    const { clock, writes, workedAtMs } = this.#known
+    const { quietMs = this.#quietMs, topics } = this.#options
     const sinceMs = clock.monotonicMs() - quietMs
     const lines = [...writes].flatMap(([topic, { clientId, atMs }]) =>
       clientId !== undefined && atMs > sinceMs && cleared.has(topic)
         ? `${clientText(clientId)} still writes to ${topic}; if it always does, keep that topic`
         : [],
     )
-    if (lines.length > 0 || Math.max(deliveredAtMs, committedAtMs, handledAtMs) <= sinceMs)
-      return lines
-    return [`the consumers have not been quiet for ${quietMs} ms`]
+    const isBusy = [...workedAtMs].some(
+      ([topic, atMs]) => atMs > sinceMs && (topics === undefined || cleared.has(topic)),
+    )
+    if (lines.length > 0 || !isBusy) return lines
+    return [
+      `the consumers have not been quiet for ${quietMs} ms. Raise timeoutMs, or lower quietMs.`,
+    ]
   }
+}
+
+function stuckText(name: string): string {
+  return `If it is slow, raise timeoutMs. If it is paused, or fails again and again, pass ${ignoreText(name)}.`
 }
 
 function stoppedText(subject: string, name: string): string {

@@ -11,25 +11,24 @@ import { FetchWatch } from './fetch-watch.ts'
 import type { KnownConsumers } from './known-consumers.ts'
 import { MemberWatch } from './member-watch.ts'
 import { PositionWatch } from './position-watch.ts'
-import type { ResetWatch } from './reset-watch.ts'
 
 const WAIT_OF_KAFKAJS_MS = 5_000
 const SHORT_WAIT_MS = 200
 /** With a shorter session, the long wait can cost a member its place, which a test should show. */
 const SAFE_SESSION_MS = 10_000
 
-/** Returns the same APIs, which keep `known` up to date. */
+/** Returns the same APIs, which keep `known` up to date, and then call the other watches. */
 export function watchingConsumers(
   apis: ApiTable,
   known: KnownConsumers,
-  resets: ResetWatch,
+  others: readonly Watches[],
 ): ApiTable {
   const ofServices = new FetchWatch(known).watches
   const all: Watches[] = [
     ofServices,
     new MemberWatch(known).watches,
     new PositionWatch(known).watches,
-    resets.watches,
+    ...others,
   ]
   return withRows(apis, <Name extends ApiName>(name: Name, row: ApiRow<Name>) => {
     const watchIn = (watches: Watches): Watch<Name> | undefined => watches[name]

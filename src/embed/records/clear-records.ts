@@ -4,9 +4,15 @@ import { refusalOfMirror } from '../../broker/replica/produce/mirror-refusal.ts'
 import { NotYet } from '../../env/until.ts'
 import type { ClusterView, Source } from '../cluster-view.ts'
 import { SHOWN_LINES } from '../consumers/consumer-text.ts'
-import { partitionName } from '../consumers/known-consumers.ts'
+import {
+  isIgnored,
+  type KnownConsumers,
+  partitionName,
+  type TopicFilter,
+} from '../consumers/known-consumers.ts'
 import { UnfinishedWork } from '../consumers/unfinished-work.ts'
 import type { ClearRecordsOptions } from '../contract.ts'
+import { commitFor } from '../groups.ts'
 import type { Instruments } from '../instruments.ts'
 import { isUserTopic } from '../topics.ts'
 
@@ -23,7 +29,9 @@ export async function clearIfIdle(
     new NotYet(`the records cannot be cleared: ${lines.join('\n')}`)
   // A misspelt name throws, since the records of the intended topic would be lost.
   const kept = new Set(options.keep?.map((name) => view.topic(name).name))
-  const all = leadersIn(view)
+  const named = options.topics && new Set(options.topics.map((name) => view.topic(name).name))
+  const isMeant = (topic: string) => named?.has(topic) ?? true
+  const all = leadersIn(view, isMeant)
   if (all instanceof NotYet) return notYet(all.complaint())
   const chosen = all.filter(({ replica }) => !kept.has(replica.topic))
   const copy = chosen.find(({ replica }) => refusalOfMirror(replica))?.replica.topic
@@ -44,22 +52,74 @@ export async function clearIfIdle(
   if (handedOn !== undefined) return handedOn
   const outcome = await orKafkaError(Promise.all(chosen.map(removeRecords)))
   if (outcome instanceof KafkaError) return notYet(`a replica has kept them: ${outcome.message}`)
+  const moved = await orKafkaError(moveOffsets(view, instruments.consumers, chosen, options))
+  if (moved instanceof KafkaError) return notYet(`a group keeps its offsets: ${moved.message}`)
   const late = grown(chosen)
-  if (late === undefined) instruments.consumers.noteCleared(kept)
-  return late ?? true
+  if (late !== undefined) return late
+  instruments.lateOutput.noteCleared(topics)
+  instruments.consumers.noteCleared(isMeant, (topic) => topics.has(topic))
+  return true
 }
 
-function leadersIn(view: ClusterView): Source[] | NotYet {
+/** Returns the topics from which `clearRecords` would remove records now. */
+export function filledTopics(view: ClusterView, { topics, keep }: ClearRecordsOptions): string[] {
+  return [...view.image.topicsByName.values()].flatMap((topic) => {
+    const { name, partitions } = topic
+    if (keep?.includes(name) || topics?.includes(name) === false) return []
+    const isFilled = [...partitions.keys()].some((index) => {
+      const replica = view.leader(topic, index)
+      return !(replica instanceof NotYet) && replica.log.logStartOffset < replica.log.logEndOffset
+    })
+    return isFilled && isUserTopic(view.newest.config, name) ? name : []
+  })
+}
+
+function leadersIn(view: ClusterView, isMeant: TopicFilter): Source[] | NotYet {
   const { config } = view.newest
   const leaders: Source[] = []
   for (const topic of view.image.topicsByName.values()) {
-    for (const index of isUserTopic(config, topic.name) ? topic.partitions.keys() : []) {
+    if (!isUserTopic(config, topic.name) || !isMeant(topic.name)) continue
+    for (const index of topic.partitions.keys()) {
       const replica = view.leader(topic, index)
       if (replica instanceof NotYet) return replica
       leaders.push({ replica, endOffset: replica.highWatermark })
     }
   }
   return leaders
+}
+
+/**
+ * Moves each committed offset that is below the start of its log to that start. Its group would
+ * otherwise begin at the end later, and skip the records of the next test.
+ */
+async function moveOffsets(
+  view: ClusterView,
+  known: KnownConsumers,
+  cleared: readonly Source[],
+  { ignore }: ClearRecordsOptions,
+): Promise<void> {
+  const starts = new Map(
+    cleared.map((it) => [partitionName(it.replica.topic, it.replica.index), it]),
+  )
+  for (const { groups } of view.running) {
+    for (const { groupId, type } of await groups.list()) {
+      const hasIgnored = known.groups.get(groupId)?.find((it) => isIgnored(it.client.id, ignore))
+      if (type === 'share' || hasIgnored || isIgnored(groupId, ignore)) continue
+      const offsets = (await groups.allCommittedOffsets(groupId)).flatMap(({ topic, partitions }) =>
+        partitions.flatMap(({ partition, committed }) => {
+          const { replica, endOffset: offset = 0 } =
+            starts.get(partitionName(topic, partition)) ?? {}
+          // kafkajs commits a negative number to say that it has no offset.
+          if (!replica || committed.offset < 0 || committed.offset >= offset) return []
+          const { metadata } = committed
+          return { topic, topicId: replica.topicId, partition, offset, leaderEpoch: -1, metadata }
+        }),
+      )
+      if (offsets.length === 0) continue
+      const code = await commitFor(groups, groupId, offsets)
+      if (code !== undefined) throw new KafkaError(code)
+    }
+  }
 }
 
 /** Does what DeleteRecords does, which refuses a compacted topic. */

@@ -4,7 +4,6 @@ import type { ControllableClock } from '../../env/controllable/clock.ts'
 import { NotYet } from '../../env/until.ts'
 import { schemaIdOf } from '../../services/schemas/wire-format.ts'
 import type { ClusterView } from '../cluster-view.ts'
-import type { KnownConsumers } from '../consumers/known-consumers.ts'
 import type { ReadyConsumers } from '../consumers/ready-consumers.ts'
 import type {
   HistoryOptions,
@@ -16,6 +15,7 @@ import type {
 } from '../contract.ts'
 import { expiryText } from '../early-expiry.ts'
 import { tailText } from '../failure-text.ts'
+import type { Instruments } from '../instruments.ts'
 import { refusal } from '../refusal.ts'
 import { createTopics } from '../topics.ts'
 import type { TopicState } from '../waits.ts'
@@ -31,7 +31,7 @@ const HIDDEN =
 
 /** Implements the test API's methods that store and read records. */
 export class TopicRecords {
-  readonly #known: KnownConsumers
+  readonly #instruments: Instruments
   readonly #view: ClusterView
   readonly #consumers: ReadyConsumers
   readonly #clock: ControllableClock
@@ -44,9 +44,9 @@ export class TopicRecords {
     view: ClusterView,
     clock: ControllableClock,
     consumers: ReadyConsumers,
-    known: KnownConsumers,
+    instruments: Instruments,
   ) {
-    this.#known = known
+    this.#instruments = instruments
     this.#consumers = consumers
     this.#view = view
     this.#clock = clock
@@ -96,7 +96,8 @@ export class TopicRecords {
     if (mayCreate && !view.image.topicsByName.has(topic)) await createTopics(view, [topic])
     const { name } = view.topic(topic)
     if (options.waitForConsumers !== false) await this.#consumers.ofTopic(name)
-    this.#known.noteWrite(name)
+    this.#instruments.consumers.noteWrite(name)
+    this.#instruments.lateOutput.noteInput(name)
     return new RecordWriter(view).write(view.topic(topic), encoded, this.#clock.now())
   }
 

@@ -18,6 +18,8 @@ type Result<Name extends keyof Calls> = Awaited<ReturnType<Calls[Name]>>
 
 /** Makes the calls of `calls.ts` through an admin port. */
 export class AdminClient {
+  /** The URL below which the paths of this broker are. */
+  readonly #base: string
   readonly #url: URL
   readonly #headers: Record<string, string>
   readonly #http: ThreadedHttp
@@ -26,7 +28,8 @@ export class AdminClient {
   constructor(adminUrl: string, { ca, user }: GatewayAccess) {
     const base = adminUrl.endsWith('/') ? adminUrl.slice(0, -1) : adminUrl
     // The path of an added broker has the prefix already.
-    this.#url = new URL(`${base}${base.includes('/v1/test') ? '' : '/v1/test'}/calls`)
+    this.#base = base.includes('/v1/test') ? base : `${base}/v1/test`
+    this.#url = new URL(`${this.#base}/calls`)
     this.#headers = { 'content-type': 'application/json', ...loginOf(user) }
     this.#http = new ThreadedHttp({ trusted: ca })
   }
@@ -49,6 +52,26 @@ export class AdminClient {
       return this.#unreachable(error)
     }
     return this.#resultIn(response)
+  }
+
+  /** Adds a broker to the admin port, and resolves to the URL of that one. */
+  async addBroker(options: object): Promise<string> {
+    const brokers = `${this.#base.slice(0, this.#base.indexOf('/v1/test'))}/v1/test/brokers`
+    const text = JSON.stringify(options, (_, it) => (typeof it === 'bigint' ? String(it) : it))
+    return `${brokers}/${(await this.#send('POST', brokers, text)).id}`
+  }
+
+  /** Removes this broker, which must be an added one. */
+  async removeBroker(): Promise<void> {
+    await this.#send('DELETE', this.#base, '{}')
+  }
+
+  async #send(method: 'POST' | 'DELETE', url: string, text: string): Promise<{ id?: string }> {
+    const call = this.#request('describe', [], TIMEOUT_MS)
+    const request = { ...call, method, url: new URL(url), body: Buffer.from(text) }
+    const response = await this.#http.request(request).catch((error) => this.#unreachable(error))
+    if (response.status >= 300) return this.#resultIn(response)
+    return Object(parsedJson(String(response.body)))
   }
 
   close(): void {

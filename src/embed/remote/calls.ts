@@ -4,19 +4,29 @@ import { hostPort } from '../../base/host-port.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import { NotYet } from '../../env/until.ts'
 import { listenerForUsers } from '../../launch/access-rule.ts'
-import type { ActiveFault, EmbeddedKafka, FaultRule, StoredRecord } from '../contract.ts'
+import type {
+  ActiveFault,
+  ClearRecordsOptions,
+  EmbeddedKafka,
+  FaultRule,
+  StoredRecord,
+} from '../contract.ts'
 import { requireHeapToSend } from '../records/heap-room.ts'
 import { DecodedRecord } from '../records/stored-record.ts'
 import { RunningKafka } from '../running-kafka.ts'
 import type { Probes } from '../waits.ts'
 import { type SentError, sentError } from './sent-error.ts'
 import { tagged, untagged } from './tagged-json.ts'
+import { type TestWorker, TestWorkers } from './test-workers.ts'
 
 const MAX_FAULTS = 10_000
+/** What release 0.5.0 lacks. It would ignore the options `topics`, `ignore` and `waitForFetch`. */
+const FEATURES: { readonly knowsWorkers?: true } = { knowsWorkers: true }
 
 /** The rules that callers have added to each broker, by ids that no reset repeats. */
 const addedFaults = new WeakMap<EmbeddedKafka, Map<number, ActiveFault>>()
 let lastFaultId = 0
+const testWorkers = new WeakMap<EmbeddedKafka, TestWorkers>()
 
 export type Calls = ReturnType<typeof callsOf>
 export type Answer = { readonly result: unknown } | { readonly error: SentError }
@@ -47,7 +57,8 @@ function callsOf(kafka: EmbeddedKafka) {
   }
   type Given<Name extends 'records' | 'get' | 'history'> = Parameters<EmbeddedKafka[Name]>
   return {
-    describe: () => ({ brokers: brokersOf(kafka), clusterId: kafka.clusterId }),
+    describe: () => ({ brokers: brokersOf(kafka), clusterId: kafka.clusterId, ...FEATURES }),
+    ...callsOfWorkers(kafka),
     createTopics: kafka.createTopics.bind(kafka),
     reset: kafka.reset.bind(kafka),
     produce: kafka.produce.bind(kafka),
@@ -86,6 +97,19 @@ function callsOf(kafka: EmbeddedKafka) {
     'recorder.requests': () => recorder.requests,
     'recorder.clear': () => recorder.clear(),
     'recorder.toJsonLines': () => recorder.toJsonLines(),
+  }
+}
+
+function callsOfWorkers(kafka: EmbeddedKafka) {
+  const workers = getOrMake(testWorkers, kafka, () => new TestWorkers())
+  return {
+    'workers.join': (worker: TestWorker) => workers.join(worker),
+    'workers.leave': (id: number) => workers.leave(id),
+    'workers.use': (id: number, topics: readonly string[]) => workers.use(id, topics),
+    async 'workers.rivals'(name: string, options: ClearRecordsOptions) {
+      const { filledTopics } = await import('../records/clear-records.ts')
+      return workers.rivals(name, filledTopics(RunningKafka.viewOf(kafka), options))
+    },
   }
 }
 

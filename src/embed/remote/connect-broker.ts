@@ -1,3 +1,4 @@
+import { once } from '../../base/once.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import { environmentVariables } from '../../env/node/variables.ts'
@@ -10,6 +11,7 @@ import { DecodedRecord } from '../records/stored-record.ts'
 import { ACTIVE_FAULT, CLOCK, CONTROLS, checkingCalls, FAULTS, RECORDER } from '../signatures.ts'
 import { type Probes, Waits } from '../waits.ts'
 import { AdminClient } from './admin-client.ts'
+import { OwnWorker } from './own-worker.ts'
 
 type Connected = Api.RemoteBroker & Api.TestIsolation
 
@@ -18,18 +20,28 @@ const NO_URL =
 
 /** Returns the controls of the broker behind an admin port. The options must be checked. */
 export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Connected> {
-  const { adminUrl = environmentVariables()['OTTLA_ADMIN_URL'] } = options
-  if (!adminUrl) throw new Error(NO_URL)
-  if (!/^https?:\/\//.test(adminUrl) || !URL.canParse(adminUrl)) {
+  const { adminUrl: givenUrl = environmentVariables()['OTTLA_ADMIN_URL'], newBroker } = options
+  if (!givenUrl) throw new Error(NO_URL)
+  if (!/^https?:\/\//.test(givenUrl) || !URL.canParse(givenUrl)) {
     throw new TypeError('connectBroker: adminUrl must be a URL such as http://127.0.0.1:9644')
   }
+  const adminUrl = newBroker
+    ? await new AdminClient(givenUrl, options).addBroker(newBroker)
+    : givenUrl
   const admin = new AdminClient(adminUrl, options)
   const described = await admin.call('describe')
+  const worker = described.knowsWorkers && (await OwnWorker.join(admin))
   // A broker that listens on all interfaces is reached where its admin port is.
   const { hostname } = new URL(adminUrl)
   const brokers = described.brokers.map((it) => it.replace(/^(0\.0\.0\.0|\[::\]|)(?=:)/, hostname))
-  const waits = new Waits(new PauseAwareClock(new NodeClock()), probesOf(admin))
-  const close = async () => admin.close()
+  const probes = probesOf(admin, worker, described.knowsWorkers)
+  const waits = new Waits(new PauseAwareClock(new NodeClock()), probes)
+  const close = once(async () => {
+    // A shared broker may have ended first, and then has no workers to tell apart.
+    const leaving = newBroker ? admin.removeBroker() : worker?.leave().catch(() => undefined)
+    admin.close()
+    await leaving
+  })
   const broker: Connected = {
     adminUrl,
     brokers,
@@ -39,14 +51,17 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
     faults: checkingCalls(faultsOf(admin), FAULTS),
     recorder: checkingCalls(recorderOf(admin), RECORDER),
     createTopics: (topics) => admin.call('createTopics', topics),
-    reset: (how?: Api.ResetOptions) => admin.call('reset', how),
+    async reset(how?: Api.ResetOptions) {
+      await worker?.requireAlone('reset')
+      await admin.call('reset', how)
+    },
     waitForRecords: (...given) => keptAlive(waits.forRecords(...given)),
     waitForGroup: (...given) => keptAlive(waits.forGroup(...given)),
     waitForConsumer: (...given) => keptAlive(waits.forConsumer(...given)),
     caughtUp: (...given) => keptAlive(waits.caughtUp(...given)),
     close,
     [Symbol.asyncDispose]: close,
-    ...recordsOf(admin, waits),
+    ...recordsOf(admin, waits, worker),
   }
   return checkingCalls(broker, CONTROLS)
 }
@@ -54,6 +69,7 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
 function recordsOf(
   admin: AdminClient,
   waits: Waits,
+  worker: OwnWorker | undefined,
 ): Pick<Connected, 'clearRecords' | 'produce' | 'records' | 'get' | 'history'> {
   const keyOf = (key: unknown, options?: Api.GetOptions) =>
     options?.keySchema ? key : bytesOf(key)
@@ -62,7 +78,9 @@ function recordsOf(
   return {
     produce(topic, records, options = {}) {
       const encoded = withPlainDataEncoded(records, options)
-      const producing = produced.then(() => admin.call('produce', topic, encoded, options))
+      const producing = produced
+        .then(() => worker?.use([topic]))
+        .then(() => admin.call('produce', topic, encoded, options))
       produced = Promise.allSettled([producing])
       return producing
     },
@@ -77,7 +95,12 @@ function recordsOf(
   }
 }
 
-function probesOf(admin: AdminClient): Probes {
+function probesOf(admin: AdminClient, worker: OwnWorker | undefined, isNew = false): Probes {
+  const requireNew = (options: object | undefined, ...names: string[]) => {
+    const name = names.find((it) => Object(options)[it] !== undefined)
+    if (name && !isNew)
+      throw new TypeError(`the option ${name} needs a broker of Ottla 0.6 or later`)
+  }
   const orNotYet = <Value>(found: Value | string) =>
     typeof found === 'string' ? new NotYet(found) : found
   return {
@@ -87,8 +110,15 @@ function probesOf(admin: AdminClient): Probes {
       return { records: state.records.map(DecodedRecord.ofSent), text: () => state.text }
     },
     group: async (...given) => orNotYet(await admin.call('probes.group', ...given)),
-    consumer: async (...given) => orNotYet(await admin.call('probes.consumer', ...given)),
-    clear: async (...given) => orNotYet(await admin.call('probes.clear', ...given)),
+    async consumer(topic, partition, options) {
+      requireNew(options, 'ignore', 'waitForFetch')
+      return orNotYet(await admin.call('probes.consumer', topic, partition, options))
+    },
+    async clear(options) {
+      requireNew(options, 'topics')
+      await worker?.requireAlone('clearRecords', options)
+      return orNotYet(await admin.call('probes.clear', options))
+    },
     caughtUp: async (...given) => orNotYet(await admin.call('probes.caughtUp', ...given)),
   }
 }

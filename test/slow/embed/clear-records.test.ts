@@ -201,7 +201,7 @@ describe('waitForConsumer', () => {
     const fetchAt = await fetcher(broker)
     const ofFirst = (options) => broker.waitForConsumer('orders', { partition: 0, ...options })
     await fetchAt(7)
-    await expect(ofFirst(BRIEFLY)).rejects.toThrow('would not be read')
+    await expect(ofFirst(BRIEFLY)).rejects.toThrow('has no valid offset')
     void fetchAt(0)
     await ofFirst(PATIENT)
     await expect(broker.waitForConsumer('orders', BRIEFLY)).rejects.toThrow('fetches partition 1')
@@ -214,8 +214,9 @@ describe('waitForConsumer', () => {
     broker.faults.add({ api: 'ListOffsets', action: { hang: true } })
     const { consumer } = await billing(broker)
     await expect(broker.waitForConsumer('orders', BRIEFLY)).rejects.toThrow(
-      'group billing does not',
+      /group billing has .*ignore: \["billing"\]/,
     )
+    await broker.waitForConsumer('orders', { ignore: ['bill*'], ...PATIENT })
     broker.faults.clear()
     await Promise.all([consumer.stop(), audit.consumer.stop()])
     await expect(broker.waitForConsumer('orders', BRIEFLY)).rejects.toThrow('no consumer')

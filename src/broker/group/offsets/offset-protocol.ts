@@ -25,6 +25,8 @@ export interface CommitRequest {
   /** How long the offsets are kept, or -1 for the broker's retention time. */
   readonly retentionTimeMs: number
   readonly offsets: readonly OffsetToCommit[]
+  /** True for a commit of the test API, which need not come from a member. No request can set it. */
+  readonly isForced?: true
 }
 
 export interface OffsetToCommit {

@@ -1,0 +1,64 @@
+import { isSameProcessAlive, ownIdentity } from '../../env/node/directory-lock.ts'
+import { environmentVariables } from '../../env/node/variables.ts'
+import type { ClearRecordsOptions } from '../contract.ts'
+import type { AdminClient } from './admin-client.ts'
+
+/** The variables in which Vitest, Jest, Mocha, Playwright and Cucumber number their workers. */
+const NUMBERS = [
+  'VITEST_POOL_ID',
+  'JEST_WORKER_ID',
+  'MOCHA_WORKER_ID',
+  'TEST_PARALLEL_INDEX',
+  'CUCUMBER_WORKER_ID',
+]
+const REMEDY =
+  'Give each file a broker with connectBroker({ newBroker: { topics } }), clear only topics of its own with clearRecords({ topics }), or run the files in turn (--no-file-parallelism in Vitest, --runInBand in Jest).'
+
+/** This process or thread as a worker of a test runner, which shares a broker with the others. */
+export class OwnWorker {
+  readonly #admin: AdminClient
+  readonly #name: string
+  readonly #id: number
+  readonly #topics = new Set<string>()
+
+  /** Resolves to undefined outside a worker, as in a global setup. */
+  static async join(admin: AdminClient): Promise<OwnWorker | undefined> {
+    const variables = environmentVariables()
+    const variable = NUMBERS.find((it) => variables[it] !== undefined)
+    // The runner of Node starts a process for each file, and gives it no number.
+    if (variable === undefined && variables['NODE_TEST_CONTEXT'] === undefined) return undefined
+    const identity = ownIdentity()
+    const name = variable ? `${variable}=${variables[variable]}` : `process ${identity.pid}`
+    return new OwnWorker(admin, name, await admin.call('workers.join', { name, identity }))
+  }
+
+  constructor(admin: AdminClient, name: string, id: number) {
+    this.#admin = admin
+    this.#name = name
+    this.#id = id
+  }
+
+  /** Tells the broker that these topics are this worker's. */
+  async use(topics: readonly string[]): Promise<void> {
+    const added = topics.filter((it) => !this.#topics.has(it))
+    if (added.length > 0) await this.#admin.call('workers.use', this.#id, added)
+    for (const topic of added) this.#topics.add(topic)
+  }
+
+  /** Throws if a call would remove records that may belong to another worker that still runs. */
+  async requireAlone(call: string, options: ClearRecordsOptions = {}): Promise<void> {
+    await this.use(options.topics ?? [])
+    for (const rival of await this.#admin.call('workers.rivals', this.#name, options)) {
+      // The broker may be in a container, where it cannot see the processes of the tests.
+      if (!isSameProcessAlive(rival.identity)) continue
+      const verb = rival.isSure ? 'uses' : 'may use'
+      throw new Error(
+        `${call} would remove the records of ${rival.topic}, which another test worker (${rival.name}) ${verb} in parallel. ${REMEDY}`,
+      )
+    }
+  }
+
+  leave(): Promise<void> {
+    return this.#admin.call('workers.leave', this.#id)
+  }
+}
