@@ -55,11 +55,11 @@ export function localProbes(
       return result === true || withLines(result, troubles)
     },
 
-    async clear(options) {
+    async clear(options, allowed) {
       const { clearIfIdle } = await import('./records/clear-records.ts')
       await records.produced()
       view.requireOpen()
-      return clearIfIdle(view, instruments, options)
+      return clearIfIdle(view, instruments, options, allowed)
     },
 
     async caughtUp(groupId, topic) {

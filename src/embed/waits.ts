@@ -28,8 +28,8 @@ export interface Probes {
     partition: number | undefined,
     options?: WaitForConsumerOptions,
   ): Promise<true | NotYet>
-  /** Removes the records, unless a client still has work to do. */
-  clear(options: ClearRecordsOptions): Promise<true | NotYet>
+  /** Removes the records, unless a client still has work to do, or one is outside `allowed`. */
+  clear(options: ClearRecordsOptions, allowed?: readonly string[]): Promise<true | NotYet>
 }
 
 /** The waits of the test API. They run in the process of the test, as its `where` must. */

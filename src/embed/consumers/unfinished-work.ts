@@ -119,7 +119,8 @@ export class UnfinishedWork {
       if (!isAtEnd()) {
         lines.push(`${subject} has not finished ${placeText(name, offset, source)}. ${hint}`)
       } else if (!needsNoCommit) {
-        const option = 'If it never commits, or not after a failure, pass waitForCommits: false.'
+        const option =
+          'If it commits rarely, as Kafka Streams does every 30 s, raise timeoutMs. If it never commits, or not after a failure, pass waitForCommits: false.'
         lines.push(`${subject} has not committed ${placeText(name, offset, source)}. ${option}`)
       }
     }

@@ -19,11 +19,15 @@ import { isUserTopic } from '../topics.ts'
 /** How long one attempt waits for the followers. */
 const FOLLOWERS_MS = 2_000
 
-/** Removes the records of the users' topics, unless a client still has work to do. */
+/**
+ * Removes the records of the users' topics, unless a client still has work to do. A test worker has
+ * made sure that the topics in `allowed` are its own, and must look again if another has records.
+ */
 export async function clearIfIdle(
   view: ClusterView,
   instruments: Instruments,
   options: ClearRecordsOptions,
+  allowed?: readonly string[],
 ): Promise<true | NotYet> {
   const notYet = (...lines: string[]) =>
     new NotYet(`the records cannot be cleared: ${lines.join('\n')}`)
@@ -38,6 +42,10 @@ export async function clearIfIdle(
   if (copy !== undefined) throw new Error(`${copy} is the read-only copy of a mirror; keep it`)
   const topics = new Set(chosen.map(({ replica }) => replica.topic))
   const filled = all.filter(({ replica, endOffset }) => replica.log.logStartOffset < endOffset)
+  const added = filled.find(
+    ({ replica: { topic } }) => topics.has(topic) && allowed?.includes(topic) === false,
+  )
+  if (added !== undefined) return notYet(`a write to ${added.replica.topic} is under way`)
   const sources = new Map(
     filled.map((it) => [partitionName(it.replica.topic, it.replica.index), it]),
   )

@@ -108,7 +108,8 @@ function callsOfWorkers(kafka: EmbeddedKafka) {
     'workers.use': (id: number, topics: readonly string[]) => workers.use(id, topics),
     async 'workers.rivals'(name: string, options: ClearRecordsOptions) {
       const { filledTopics } = await import('../records/clear-records.ts')
-      return workers.rivals(name, filledTopics(RunningKafka.viewOf(kafka), options))
+      const filled = filledTopics(RunningKafka.viewOf(kafka), options)
+      return { filled, rivals: workers.rivals(name, filled) }
     },
   }
 }

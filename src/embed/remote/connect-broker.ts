@@ -116,8 +116,8 @@ function probesOf(admin: AdminClient, worker: OwnWorker | undefined, isNew = fal
     },
     async clear(options) {
       requireNew(options, 'topics')
-      await worker?.requireAlone('clearRecords', options)
-      return orNotYet(await admin.call('probes.clear', options))
+      const allowed = await worker?.requireAlone('clearRecords', options)
+      return orNotYet(await admin.call('probes.clear', options, allowed))
     },
     caughtUp: async (...given) => orNotYet(await admin.call('probes.caughtUp', ...given)),
   }

@@ -45,10 +45,14 @@ export class OwnWorker {
     for (const topic of added) this.#topics.add(topic)
   }
 
-  /** Throws if a call would remove records that may belong to another worker that still runs. */
-  async requireAlone(call: string, options: ClearRecordsOptions = {}): Promise<void> {
+  /**
+   * Throws if a call would remove records that may belong to another worker that still runs.
+   * Otherwise resolves to the topics that have records, and may be emptied.
+   */
+  async requireAlone(call: string, options: ClearRecordsOptions = {}): Promise<string[]> {
     await this.use(options.topics ?? [])
-    for (const rival of await this.#admin.call('workers.rivals', this.#name, options)) {
+    const { filled, rivals } = await this.#admin.call('workers.rivals', this.#name, options)
+    for (const rival of rivals) {
       // The broker may be in a container, where it cannot see the processes of the tests.
       if (!isSameProcessAlive(rival.identity)) continue
       const verb = rival.isSure ? 'uses' : 'may use'
@@ -56,6 +60,7 @@ export class OwnWorker {
         `${call} would remove the records of ${rival.topic}, which another test worker (${rival.name}) ${verb} in parallel. ${REMEDY}`,
       )
     }
+    return filled
   }
 
   leave(): Promise<void> {

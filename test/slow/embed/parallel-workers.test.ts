@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { OPEN_ADMIN_PORT } from '../../../src/embed/open-admin-port.ts'
+import { AdminClient } from '../../../src/embed/remote/admin-client.ts'
 import { built } from '../../unit/cli/process.ts'
 import { started } from '../../unit/embed/billing.ts'
 
@@ -65,6 +66,15 @@ it("records of an application may be any worker's, until the others have closed"
   await expect(second('clearRecords')).rejects.toThrow('(VITEST_POOL_ID=1) may use')
   await first('close')
   await second('clearRecords')
+})
+
+it('a record that arrives after the look for other workers stays', async () => {
+  const { broker, url } = await shared()
+  const admin = new AdminClient(url, {})
+  const { filled } = await admin.call('workers.rivals', 'VITEST_POOL_ID=1', {})
+  await broker.produce('invoices', ['tea'])
+  expect(await admin.call('probes.clear', {}, filled)).toContain('invoices is under way')
+  expect(await broker.records('invoices')).toHaveLength(1)
 })
 
 it('files that run in turn clear everything, also what a global setup has written', async () => {
