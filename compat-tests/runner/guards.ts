@@ -167,6 +167,8 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
     ...below('examples', 'pytest/', 'go-test/'),
     ...own('running-apps/', 'go/billing/'),
   ],
+  'running-apps-table': ['src/embed/consumers/', ...own('running-apps/', 'go/billing/')],
+  'running-apps-spark': ['src/embed/consumers/', ...own('running-apps/', 'java/spark-pom.xml')],
   manual: ['docs/clients.md', ...own('manual/')],
   orders: ['examples/orders/', 'src/embed/', 'src/launch/', ...own('orders/')],
   'replace-kafka': ['examples/replace-kafka/', 'src/cli/commands/', ...own('replace-kafka/')],

@@ -15,7 +15,7 @@ import { mosquitto, pahoPython } from '../mqtt/toolchain.ts'
 import { nodeAppModules } from '../node-apps/toolchain.ts'
 import { pubsubGoChecks, pubsubPython } from '../pubsub/toolchain.ts'
 import { examplePython, exampleRepository } from '../replace-kafka/toolchain.ts'
-import { pytestPython } from '../running-apps/toolchain.ts'
+import { cellsOf } from '../running-apps/cells.ts'
 import { debeziumJars } from '../servers/debezium.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { postgresProgram } from '../servers/postgres.ts'
@@ -415,21 +415,25 @@ const whole: readonly Suite[] = [
       return typescript('node-apps/node-apps.ts')
     },
   },
-  {
-    name: 'running-apps',
-    what: 'shuffled tests in pytest and Go on services that keep running, with eight clients',
-    limitMs: minutes(12),
-    lane: 'waiting',
-    ownBroker: true,
-    prepare() {
-      requireOttla()
-      requireProgram('java')
-      clientJars(kafkaVersion)
-      pytestPython()
-      goProgram('billing')
-      return typescript('running-apps/running-apps.ts')
-    },
-  },
+  ...Object.entries({
+    'running-apps': ['defaults', 'shuffled tests in pytest and Go on services that keep running'],
+    'running-apps-table': ['table', 'such services that seek, assign, throw or run in parallel'],
+    'running-apps-spark': ['spark', 'the same tests on a streaming query of Spark'],
+  }).map(
+    ([name, [part = '', what = '']]): Suite => ({
+      name,
+      what,
+      limitMs: minutes(15),
+      lane: 'waiting',
+      ownBroker: true,
+      prepare() {
+        requireOttla()
+        requireProgram('java')
+        cellsOf(part)
+        return typescript('running-apps/running-apps.ts', part)
+      },
+    }),
+  ),
   {
     name: 'manual',
     what: 'the programs of docs/clients.md in Python, Java and Go',

@@ -1,33 +1,63 @@
-"""The service of this suite. Arguments: a client, and a group if it has one."""
+"""The service of this suite. Arguments: a client, and none, group, seek or assigned."""
 import asyncio
+import contextlib
 import os
 import sys
 import time
 
 brokers = os.environ["KAFKA_BROKERS"]
-client, group = [*sys.argv[1:], None][:2]
+client, mode = sys.argv[1:]
+group = "billing" if mode in ("group", "seek") else None
+
+
+def is_billed(value):
+    if value.startswith(b"poison"):
+        raise ValueError("the order is poison")
+    return not value.startswith(b"free")
 
 
 def handle(send, value):
-    send("invoices", value)
-    time.sleep(0.4)
-    send("mails", value)
+    with contextlib.suppress(ValueError):
+        if is_billed(value):
+            send("invoices", value)
+            time.sleep(0.4)
+            send("mails", value)
+
+
+def subscribe(library, consumer, seek_to_end):
+    class Seeking(library.ConsumerRebalanceListener):
+        on_partitions_revoked = lambda self, partitions: None
+        on_partitions_assigned = seek_to_end
+
+    if mode == "assigned":
+        consumer.assign([library.TopicPartition("orders", 0)])
+    else:
+        consumer.subscribe(["orders"], listener=Seeking() if mode == "seek" else None)
 
 
 def with_kafka_python():
-    from kafka import KafkaConsumer, KafkaProducer
+    import kafka
 
-    producer = KafkaProducer(bootstrap_servers=brokers.split(","))
-    for record in KafkaConsumer("orders", bootstrap_servers=brokers.split(","), group_id=group):
+    producer = kafka.KafkaProducer(bootstrap_servers=brokers.split(","))
+    consumer = kafka.KafkaConsumer(bootstrap_servers=brokers.split(","), group_id=group)
+    subscribe(kafka, consumer, lambda _, partitions: consumer.seek_to_end(*partitions))
+    for record in consumer:
         handle(producer.send, record.value)
 
 
 def with_confluent():
-    from confluent_kafka import Consumer, Producer
+    from confluent_kafka import OFFSET_END, Consumer, Producer, TopicPartition
 
     producer = Producer({"bootstrap.servers": brokers})
-    consumer = Consumer({"bootstrap.servers": brokers, "group.id": group})
-    consumer.subscribe(["orders"])
+    # This client demands the name of a group even if it joins none.
+    consumer = Consumer({"bootstrap.servers": brokers, "group.id": "billing"})
+    end = [TopicPartition("orders", 0, OFFSET_END)]
+    if mode == "assigned":
+        consumer.assign(end)
+    elif mode == "seek":
+        consumer.subscribe(["orders"], on_assign=lambda *_: consumer.assign(end))
+    else:
+        consumer.subscribe(["orders"])
     while True:
         record = consumer.poll(1)
         if record is not None and not record.error():
@@ -35,14 +65,20 @@ def with_confluent():
 
 
 async def with_aiokafka():
-    from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+    import aiokafka
 
-    consumer = AIOKafkaConsumer("orders", bootstrap_servers=brokers, group_id=group)
-    async with AIOKafkaProducer(bootstrap_servers=brokers) as producer, consumer:
+    async def seek_to_end(_, partitions):
+        await consumer.seek_to_end(*partitions)
+
+    consumer = aiokafka.AIOKafkaConsumer(bootstrap_servers=brokers, group_id=group)
+    subscribe(aiokafka, consumer, seek_to_end)
+    async with aiokafka.AIOKafkaProducer(bootstrap_servers=brokers) as producer, consumer:
         async for record in consumer:
-            await producer.send("invoices", record.value)
-            await asyncio.sleep(0.4)
-            await producer.send("mails", record.value)
+            with contextlib.suppress(ValueError):
+                if is_billed(record.value):
+                    await producer.send("invoices", record.value)
+                    await asyncio.sleep(0.4)
+                    await producer.send("mails", record.value)
 
 
 {

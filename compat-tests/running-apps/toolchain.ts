@@ -1,4 +1,11 @@
-import { pythonWith } from '../runner/toolchains.ts'
+import { copyJars, installOnce, pythonWith } from '../runner/toolchains.ts'
+
+export const sparkVersion = '4.1.1'
+
+export const sparkJars = () =>
+  installOnce(`spark-${sparkVersion}`, (folder) =>
+    copyJars('spark-pom.xml', folder, [`-Dspark.version=${sparkVersion}`]),
+  )
 
 export const pytestPython = () =>
   pythonWith('running-apps-python', [
