@@ -38,7 +38,7 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
   const waits = new Waits(new PauseAwareClock(new NodeClock()), probes)
   const close = once(async () => {
     // A shared broker may have ended first, and then has no workers to tell apart.
-    const leaving = newBroker ? admin.removeBroker() : worker?.leave().catch(() => undefined)
+    const leaving = newBroker ? admin.removeBroker() : Promise.allSettled([worker?.leave()])
     admin.close()
     await leaving
   })
