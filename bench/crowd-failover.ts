@@ -106,8 +106,8 @@ async function scrapeForEver(url: string, index: number): Promise<never> {
 }
 
 function startFleet() {
-  // Real clients have machines of their own, so these get only the time that the nodes leave.
-  const child = spawn('nice', ['-n', '19', program, cluster.address, `${clients}`, ...topics], {
+  // Real clients have machines of their own, so the nodes come first.
+  const child = spawn('nice', ['-n', '5', program, cluster.address, `${clients}`, ...topics], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
