@@ -69,6 +69,7 @@ const REMAINING: Record<string, Record<string, string>> = {
     'log/scrub/log-scrub.ts': 'close open',
     'log/segments/segment-swap.ts': 'close list open rename sizeBytes',
     'log/segments/segment.ts': 'close open readSync readWhole sizeBytes truncate',
+    'log/producers/producer-recovery.ts': 'readWhole',
     'log/producers/snapshot-files.ts': 'readWhole',
   },
   'They pass on the calls above.': { 'log/directories/ballast-disk.ts': 'open rename writeSync' },
