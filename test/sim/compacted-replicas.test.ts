@@ -276,3 +276,17 @@ describe.each([
     expect((await comeLate(false)).setAside(2)).toEqual([])
   })
 })
+
+it('a follower restarts its log only once its leader has compared all replicas', async () => {
+  const run = await threeNodes({ voters: 3, replicas: [1, 2, 0], settings: SETTINGS })
+  await run.write('a')
+  const restore = run.copyDisk(2)
+  await run.write('b')
+  await run.finish(run.client.deleteRecords(ORDERS, -1))
+  await run.write('c')
+  for (const id of [0, 1, 2]) await run.stop(id)
+  restore()
+  await run.start(1, 2)
+  await run.until(() => run.node(2).replicaOf(ORDERS)?.log.logStartOffset === 2)
+  expect(run.node(1).replicaOf(ORDERS)).toMatchObject({ isLeader: true, isComparing: false })
+})

@@ -74,7 +74,10 @@ export class LogComparison {
       lastFetchedEpoch,
       logStartOffset,
     })
-    if (relation !== 'longer') return relation !== 'prefix' && this.pending !== undefined
+    // A log that restarts here would later make a leader with another history delete as much.
+    const wouldRestart = fetchOffset <= log.logStartOffset && logStartOffset < log.logStartOffset
+    const mayFollow = relation === 'prefix' && !wouldRestart
+    if (relation !== 'longer') return !mayFollow && this.pending !== undefined
     if (isNews || follower.isInService) this.#begin()
     return true
   }
