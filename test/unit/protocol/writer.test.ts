@@ -148,6 +148,16 @@ describe('fields that are not set', () => {
       currentLeader: { leaderId: -1, leaderEpoch: -1 },
       snapshotId: { endOffset: -1, epoch: -1 },
       cleanedOffset: -1,
+      compaction: {
+        branchId: 0,
+        cleanedOffset: 0,
+        droppedOffset: 0,
+        requiredEpoch: -1,
+        requiredEpochId: 0,
+        requiredOffset: -1,
+      },
+      copyReason: 0,
+      sharedEndOffset: -1,
       abortedTransactions: null,
       preferredReadReplica: -1,
     })
