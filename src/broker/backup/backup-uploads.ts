@@ -1,7 +1,7 @@
+import { SerialQueue } from '../../base/serial-queue.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { MIB } from '../../config/keys/row.ts'
 import type { Clock } from '../../env/env.ts'
-import { SerialQueue } from '../log/serial-queue.ts'
 import type { ClusterImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
 import type { Partition } from '../replica/partition.ts'

@@ -1,3 +1,4 @@
+import { SerialQueue } from '../../base/serial-queue.ts'
 import type { Env } from '../../env/env.ts'
 import { TickQueue } from '../../env/tick-queue.ts'
 import {
@@ -10,7 +11,6 @@ import { KeyIndexResources } from './keys/shared.ts'
 import { ProducerIds } from './producers/producer-ids.ts'
 import { FolderSyncs } from './segments/folder-syncs.ts'
 import { OpenFiles } from './segments/open-files.ts'
-import { SerialQueue } from './serial-queue.ts'
 import { BlockPool } from './writing/block-pool.ts'
 
 export type LogEnv = Pick<Env, 'clock' | 'random' | 'disk' | 'logger'>

@@ -1,5 +1,5 @@
+import { SerialQueue } from '../../base/serial-queue.ts'
 import { type LoopClock, TimeBudget } from '../../env/time-budget.ts'
-import { SerialQueue } from '../log/serial-queue.ts'
 
 /** The time that all loads together get in a turn of the event loop. A request needs several. */
 const SLICE_MS = 2

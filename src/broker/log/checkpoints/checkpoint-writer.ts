@@ -1,9 +1,9 @@
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { Clock } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { storageError } from '../disk-errors.ts'
 import type { Log } from '../log.ts'
 import { folderName } from '../segments/file-names.ts'
-import { SerialQueue } from '../serial-queue.ts'
 import { type Checkpoints, CLEANED, HIGH_WATERMARKS } from './checkpoints.ts'
 
 /** Brings the checkpoint files of a directory up to date with its logs. */

@@ -1,5 +1,5 @@
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { Disk } from '../../../env/env.ts'
-import { SerialQueue } from '../serial-queue.ts'
 import { checksumOf } from './checkpoint-files.ts'
 
 export const EPOCH_IDS = 'leader-epoch-ids'

@@ -1,9 +1,9 @@
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { DiskError } from '../../../env/env.ts'
 import type { CheckpointedLog, LogHome } from '../directories/log-home.ts'
 import type { LogEnv } from '../log-context.ts'
 import { isCacheUntrusted, markCacheTrusted, markCacheUntrusted } from '../recovery/markers.ts'
 import type { LogHints } from '../recovery/recovery-options.ts'
-import { SerialQueue } from '../serial-queue.ts'
 import { checksumOf, formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 import type { LogBounds } from './log-summary.ts'
 

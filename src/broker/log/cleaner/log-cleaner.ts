@@ -1,4 +1,5 @@
 import { KafkaError } from '#protocol'
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { OFFSETS_TOPIC } from '../../../config/internal-topics.ts'
 import { DiskError, type StartThread, type Timer } from '../../../env/env.ts'
@@ -10,7 +11,6 @@ import type { Log } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import { isPlausibleHeader } from '../reading/batch-scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import { SerialQueue } from '../serial-queue.ts'
 import { DamagedBatch } from './batch-windows.ts'
 import {
   type Cleanable,

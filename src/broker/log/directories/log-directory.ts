@@ -1,5 +1,6 @@
 import { assert } from '../../../base/assert.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { type DirectoryLock, type Disk, DiskError } from '../../../env/env.ts'
 import { endOfTurn } from '../../../env/pause.ts'
@@ -19,7 +20,6 @@ import {
   isDeletedFolder,
   strayFolderName,
 } from '../segments/file-names.ts'
-import { SerialQueue } from '../serial-queue.ts'
 import { WriteAheadLog } from '../wal/write-ahead-log.ts'
 import type { Ballast } from './ballast.ts'
 import { FolderRemover } from './folder-remover.ts'

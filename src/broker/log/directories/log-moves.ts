@@ -1,3 +1,4 @@
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { storageError } from '../disk-errors.ts'
 import type { Log } from '../log.ts'
@@ -8,7 +9,6 @@ import {
   futureFolderName,
   shortenFolderName,
 } from '../segments/file-names.ts'
-import { SerialQueue } from '../serial-queue.ts'
 import type { LogDirectory } from './log-directory.ts'
 import { LogMove } from './log-move.ts'
 

@@ -1,4 +1,4 @@
-import { SerialQueue } from '../serial-queue.ts'
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { Run } from './run.ts'
 import { type Build, rewriteRuns, storeFrozen } from './run-store.ts'
 

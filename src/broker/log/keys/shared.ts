@@ -1,7 +1,7 @@
 import { keepNewest } from '../../../base/keep-newest.ts'
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import { Slots } from '../../../base/slots.ts'
 import type { Clock, Disk } from '../../../env/env.ts'
-import { SerialQueue } from '../serial-queue.ts'
 import { BatchEntries } from './batch-entries.ts'
 import { LookAhead } from './look-ahead.ts'
 import { ResentBatches } from './resent-batches.ts'

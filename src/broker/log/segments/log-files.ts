@@ -1,3 +1,4 @@
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import { DiskError, type Timer } from '../../../env/env.ts'
 import { endOfTurn, pause } from '../../../env/pause.ts'
 import type { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
@@ -7,7 +8,6 @@ import type { SnapshotFiles } from '../producers/snapshot-files.ts'
 import type { RecoveredLog } from '../recovery/recovered-log.ts'
 import { formatRemotePart, REMOTE_PART, type RemotePart } from '../remote-part.ts'
 import { DAMAGED_OFFSETS, type DamagedOffsets } from '../scrub/damaged-offsets.ts'
-import { SerialQueue } from '../serial-queue.ts'
 import {
   DELETED_SUFFIX,
   fileName,

@@ -1,8 +1,8 @@
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import { pause } from '../../../env/pause.ts'
 import { isRetriable, RETRY_MS } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import type { LogState } from '../log-state.ts'
-import { SerialQueue } from '../serial-queue.ts'
 
 /** Runs the operations that remove or replace segments of a log, one at a time. */
 export class SegmentChanges extends SerialQueue {

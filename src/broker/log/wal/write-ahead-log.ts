@@ -1,10 +1,10 @@
 import { KafkaError } from '#protocol'
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import { DiskError, type Timer } from '../../../env/env.ts'
 import { allDone } from '../all-done.ts'
 import { isRetriable, RETRY_MS, storageError } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import { KeptFiles } from '../recovery/kept-files.ts'
-import { SerialQueue } from '../serial-queue.ts'
 import { CheckpointPauses } from './checkpoint-pauses.ts'
 import {
   hasFullLog,

@@ -1,6 +1,6 @@
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { Clock } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
-import { SerialQueue } from '../../log/serial-queue.ts'
 
 /** The longest time before a changed limit takes effect. */
 const LIMIT_CHECK_MS = 1_000

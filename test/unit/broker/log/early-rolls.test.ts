@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { SerialQueue } from '../../../../src/base/serial-queue.ts'
 import { keyedRecords } from '../../../../src/broker/backup/batches.ts'
 import { LogPart } from '../../../../src/broker/backup/log-part.ts'
 import { internalTopicConfigs } from '../../../../src/broker/controller/internal-topic-settings.ts'
-import { SerialQueue } from '../../../../src/broker/log/serial-queue.ts'
 import { batchesOf } from '../../../../src/broker/log/wal/format.ts'
 import { InternalTopicStore } from '../../../../src/broker/replica/internal-topic-store.ts'
 import {
