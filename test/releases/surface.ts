@@ -43,7 +43,9 @@ export async function complaintAbout(
   const argv = `${command} ${given} ${UNKNOWN}`.split(/ +/)
   const program = command === 'run' ? ['--', 'true'] : []
   const { stderr } = await new OttlaProcess([...argv, ...program], '.', {}, main).end()
-  return stderr.includes(`unknown option ${UNKNOWN}`) ? undefined : stderr
+  // `help` searches for the words behind its option.
+  const expected = command === 'help' ? `has "X ${UNKNOWN}"` : `unknown option ${UNKNOWN}`
+  return stderr.includes(expected) ? undefined : stderr
 }
 
 /** A broker and a console with all HTTP ports. */
