@@ -9,7 +9,6 @@ export const OTHER_KAFKA_KEYS: ReadonlySet<string> = new Set(
   authorizer.zookeeper.max.in.flight.requests authorizer.zookeeper.session.timeout.ms
   authorizer.zookeeper.url broker.id.generation.enable
   controller.performance.always.log.threshold.ms controller.performance.sample.period.ms
-  controller.quorum.fetch.max.bytes controller.quorum.fetch.snapshot.max.bytes
   controller.socket.timeout.ms delegation.token.master.key eligible.leader.replicas.enable
   group.consumer.assignor.offload.enable group.coordinator.background.threads
   group.coordinator.cached.buffer.max.bytes group.share.assignor.offload.enable

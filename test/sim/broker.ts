@@ -180,6 +180,10 @@ export class SimBroker {
     return this.#clock.sleep()
   }
 
+  get wallMs(): number {
+    return this.#clock.now()
+  }
+
   stepClock(stepMs: number): void {
     this.#clock.wallOffsetMs += stepMs
   }

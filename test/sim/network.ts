@@ -9,6 +9,7 @@ import {
   type SocketReceiver,
   TlsError,
 } from '../../src/env/env.ts'
+import { type Link, PACKET_BYTES } from './link.ts'
 import type { SeededRandom } from './seeded-random.ts'
 import type { World } from './world.ts'
 
@@ -31,6 +32,8 @@ interface Ways {
   /** Runs `arrive` immediately, or when the direction is unblocked. */
   pass(from: string, to: string, arrive: () => void): void
   onArrival(from: string, write: Buffer, delayMs: number): void
+  /** Returns undefined if the speed has no limit. */
+  linkOf(from: string, to: string): Link | undefined
 }
 
 /**
@@ -45,6 +48,7 @@ export class SimInternet implements Ways {
   /** Deliveries held back per blocked direction, oldest first. */
   readonly #blocked = new Map<string, (() => void)[]>()
   readonly #blockedPorts = new Set<string>()
+  readonly #links = new Map<string, Link>()
   traits: NetworkTraits = { maxDelayMs: 2, resetOneIn: 0 }
   /** Called when all of a write has reached the other machine. */
   onArrival: Ways['onArrival'] = () => undefined
@@ -70,6 +74,15 @@ export class SimInternet implements Ways {
   block(from: string, to: string): void {
     const way = wayOf(from, to)
     if (!this.#blocked.has(way)) this.#blocked.set(way, [])
+  }
+
+  /** Sends all from `from` to `to` over that link from now on. Several ways may share one. */
+  narrow(from: string, to: string, link: Link): void {
+    this.#links.set(wayOf(from, to), link)
+  }
+
+  linkOf(from: string, to: string): Link | undefined {
+    return this.#links.size === 0 ? undefined : this.#links.get(wayOf(from, to))
   }
 
   /**
@@ -286,22 +299,39 @@ class SimSocket implements Socket {
     if (resetOneIn > 0 && this.#random.oneIn(resetOneIn)) {
       this.#world.schedule(0, `${this.owner} is reset`, () => this.reset())
     }
+    const mostBytes = this.#link === undefined ? bytes.length : PACKET_BYTES
+    const sentMs = this.#world.nowMs
+    this.#queuedBytes += bytes.length
     let position = 0
     while (position < bytes.length) {
-      const size = Math.min(this.#chunkBytes(), bytes.length - position)
+      const size = Math.min(this.#chunkBytes(), mostBytes, bytes.length - position)
       const chunk = bytes.subarray(position, position + size)
       position += size
-      this.#carry(chunk, position === bytes.length ? bytes : undefined)
+      const write = position === bytes.length ? bytes : undefined
+      this.#inTurn(size, () => this.#carry(chunk, write, sentMs))
     }
+  }
+
+  get #link(): Link | undefined {
+    return this.#peer && this.#ways.linkOf(this.owner, this.#peer.owner)
+  }
+
+  /** Runs `sent` once the link has carried these bytes, and all before them. */
+  #inTurn(sizeBytes: number, sent: () => void): void {
+    const link = this.#link
+    if (link === undefined) sent()
+    else link.send(this, sizeBytes, sent)
   }
 
   end(): void {
     if (this.#closed || this.#ending) return
     this.#ending = true
-    this.#world.schedule(this.#arrivalDelayMs(), `${this.owner} ends`, () => {
-      this.#tell((peer) => peer.ended())
-      this.#close(undefined)
-    })
+    this.#inTurn(0, () =>
+      this.#world.schedule(this.#arrivalDelayMs(), `${this.owner} ends`, () => {
+        this.#tell((peer) => peer.ended())
+        this.#close(undefined)
+      }),
+    )
   }
 
   destroy(): void {
@@ -348,9 +378,7 @@ class SimSocket implements Socket {
   }
 
   /** `write` is given with its last chunk. */
-  #carry(chunk: Buffer, write: Buffer | undefined): void {
-    const sentMs = this.#world.nowMs
-    this.#queuedBytes += chunk.length
+  #carry(chunk: Buffer, write: Buffer | undefined, sentMs: number): void {
     this.#world.schedule(this.#arrivalDelayMs(), this.#bytesLabel, () => {
       this.#queuedBytes -= chunk.length
       this.#carriedBytes += chunk.length
@@ -400,6 +428,7 @@ class SimSocket implements Socket {
     if (this.#closed) return
     this.#closed = true
     this.#arrived = []
+    this.#link?.forget(this)
     this.#onClosed()
     if (this.#owned) this.#receiver?.closed(error)
   }

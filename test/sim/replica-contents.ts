@@ -16,7 +16,7 @@ export function segmentsOn({ disk }: SimBroker, path: RegExp): Buffer[] {
 }
 
 /** Returns the committed values that a running replica has on its disk, by offset. */
-function committedOn(node: SimBroker, partition: Partition): Map<number, string> {
+export function committedOn(node: SimBroker, partition: Partition): Map<number, string> {
   const { highWatermark, log } = node.replicaOf(partition)!
   const folder = new RegExp(`/${partition.topic}-${partition.index}/`)
   const batches = segmentsOn(node, folder).flatMap((bytes) => [...batchesOf(bytes)])

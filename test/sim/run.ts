@@ -5,6 +5,7 @@ import { tryAllPoints } from './enumeration/all-points.ts'
 import { SERVICE_NAMES, type ServicesResult, simulateServices } from './services/simulate.ts'
 import { simulate } from './simulate.ts'
 import { simulateCluster } from './simulate-cluster.ts'
+import { simulateLinks } from './simulate-links.ts'
 import { simulateRestores } from './simulate-restores.ts'
 import { counters } from './workload/counters.ts'
 import { everyday } from './workload/everyday.ts'
@@ -46,6 +47,8 @@ const { values, positionals } = parseArgs({
     blackouts: { type: 'boolean', default: false },
     /** Restarts all nodes up to minutes apart, any number of them on old copies of their disks. */
     restores: { type: 'boolean', default: false },
+    /** Lets nodes with slow links and wrong clocks copy megabytes of records and metadata. */
+    links: { type: 'boolean', default: false },
     /** Runs services on three nodes: all, or those in the list that follows. A seed has one. */
     services: { type: 'boolean', default: false },
     /** With `--services`, each seed has all of them. */
@@ -112,7 +115,7 @@ for (let seed = first; seed < first + count; seed++) {
     ? await simulateServices({ seed, services: ofSeed, ...durationMs })
     : values.cluster
       ? await simulateCluster({ upkeep, crashes, damage, blackouts, ...options })
-      : await (values.restores ? simulateRestores : simulate)(options)
+      : await (values.links ? simulateLinks : values.restores ? simulateRestores : simulate)(options)
   events += result.events
   idleLooks += result.idleLooks ?? 0
   copiesAgain += result.copiesAgain ?? 0

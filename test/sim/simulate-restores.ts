@@ -4,12 +4,14 @@ import { lastOffsetOf } from '../../src/records/batch.ts'
 import { buildBatch } from '../../src/records/build.ts'
 import type { Settings, SimBroker } from './broker.ts'
 import type { Partition } from './client.ts'
+import { AGED, AGED_CONFIGS, DeletionWatch } from './deletion-watch.ts'
 import { History } from './history.ts'
 import { IdleWatch } from './idle-watch.ts'
-import { controllerOf, Machines, OFFSETS, TRANSACTIONS } from './machines.ts'
+import { controllerOf, Machines, OFFSETS, ORDERS, TRANSACTIONS } from './machines.ts'
 import { requireAgreement, segmentsOn, valuesIn } from './replica-contents.ts'
 import { copiesAgainOn, requireSameState } from './replica-state.ts'
 import type { SimulationResult } from './simulate.ts'
+import { narrowLinks, wrongClocks } from './surroundings.ts'
 import { isTieredSeed, Tiering } from './tiering.ts'
 import { KeyedWriter } from './workload/keyed-writer.ts'
 
@@ -55,7 +57,8 @@ const NO_MAJORITY = /error a voter has another history/
 /**
  * Ends all nodes again and again, lets any number of them go back to copies of their disks, and
  * starts them up to minutes apart. Records may be lost then, but never without a word. In every
- * third seed all disks are sound, and nothing may be lost or reported as lost.
+ * third seed all disks are sound, and nothing may be lost or reported as lost. All links are slow,
+ * and all wall clocks are wrong at times.
  */
 export function simulateRestores(options: {
   readonly seed: number
@@ -80,8 +83,7 @@ class RestoreSimulation {
   readonly #held = new Map<SimBroker, Set<string>>()
   readonly #copies = new Map<SimBroker, (() => void)[]>()
   readonly #running = new Set<SimBroker>()
-  /** The values of the trimmed topic that were read, and may have been deleted since. */
-  readonly #consumed = new Set<string>()
+  readonly #deletions: DeletionWatch
   /** Counts the times that all nodes have ended. */
   #era = 0
   #hasRestored = false
@@ -105,6 +107,7 @@ class RestoreSimulation {
       'default.replication.factor': '3',
       'min.insync.replicas': random.pick(['1', '2']),
       'replica.high.watermark.checkpoint.interval.ms': '5000',
+      'log.retention.check.interval.ms': '1000',
       ...COMPACTION,
       // With small fetches, faults meet followers that have copied a part of a compacted log.
       'replica.fetch.max.bytes': random.pick(['200', '1048576']),
@@ -118,6 +121,9 @@ class RestoreSimulation {
       this.#held.set(run.node(id), new Set())
       this.#copies.set(run.node(id), [])
     }
+    const inBucket = () => this.#tiering?.segmentsAside ?? []
+    this.#deletions = new DeletionWatch(run, [ORDERS, TRIMMED], inBucket)
+    narrowLinks(run.world, run.internet, run.nodes, random.fork())
   }
 
   get #isSound(): boolean {
@@ -149,10 +155,12 @@ class RestoreSimulation {
     const { world, nodes } = run
     for (const node of nodes) this.#start(node)
     await run.until(() => nodes.every(({ isUp }) => isUp))
+    const tiered = this.#tiering && { ...this.#tiering.topicConfigs, 'segment.bytes': '600' }
+    const clean = { 'unclean.leader.election.enable': 'false' }
+    await run.createTopic(AGED.topic, { ...tiered, ...AGED_CONFIGS, ...clean })
     for (const { topic } of PARTITIONS) {
-      const tiered = this.#tiering && { ...this.#tiering.topicConfigs, 'segment.bytes': '600' }
       const configs = topic === 'compacted' ? COMPACTED : tiered
-      await run.createTopic(topic, { ...configs, 'unclean.leader.election.enable': 'false' })
+      await run.createTopic(topic, { ...configs, ...clean })
     }
     await run.createTopic(UNCLEAN.topic, {
       ...COMPACTED,
@@ -166,7 +174,13 @@ class RestoreSimulation {
     const writers = ['one', 'other'].map((name) =>
       new KeyedWriter(run.clientOptions(name)).run(world, KEYED, () => this.#isEnding),
     )
-    const watches = [this.#watch(), new IdleWatch().run(world, nodes, () => this.#isEnding)]
+    const isOver = () => this.#isEnding
+    const watches = [
+      this.#watch(),
+      new IdleWatch().run(world, nodes, isOver),
+      this.#deletions.run(isOver),
+      wrongClocks(world, nodes, world.random.fork(), { isOver, note: (text) => this.#note(text) }),
+    ]
     const work = Promise.all([...producers, ...writers, this.#trim(), ...watches])
     for (let left = world.random.between(2, 3); left > 0; left--) {
       await world.finish(this.#round(left === 1), LIMIT_MS, 'a round')
@@ -243,6 +257,7 @@ class RestoreSimulation {
       this.#note(`${node.name} goes back to copy ${number}`)
       this.#copies.get(node)![number]!()
       this.#held.get(node)!.clear()
+      this.#deletions.forget(node)
       this.#hasRestored = true
     }
   }
@@ -281,7 +296,7 @@ class RestoreSimulation {
       const bytes = Buffer.concat(answer.records ?? [])
       const last = [...batchesOf(bytes)].at(-1)
       if (last === undefined || era !== this.#era) return
-      for (const value of valuesIn(bytes)) this.#consumed.add(value)
+      for (const value of valuesIn(bytes)) this.#deletions.requested.add(value)
       await client.deleteRecords(TRIMMED, lastOffsetOf(last, 0) + 1)
     }
     while (!this.#isEnding) {
@@ -346,7 +361,8 @@ class RestoreSimulation {
   async #checkLosses(): Promise<void> {
     const { nodes, errors } = this.#run
     const kept = new Set((await Promise.all(PARTITIONS.map((each) => this.#read(each)))).flat())
-    const lost = [...this.#acknowledged].filter((it) => !kept.has(it) && !this.#consumed.has(it))
+    const { requested } = this.#deletions
+    const lost = [...this.#acknowledged].filter((it) => !kept.has(it) && !requested.has(it))
     const promised = lost.filter((value) => this.#promised.has(value))
     if (promised.length > 0) throw new Error(`acknowledged-records-stay: ${promised} are lost`)
     for (const node of nodes) {

@@ -243,6 +243,20 @@ export const brokerOnlyKeys = {
     min: 1,
     doc: 'How long a voter may go without a successful fetch from the leader before it starts an election. See broker.session.timeout.ms for the default.',
   },
+  'controller.quorum.fetch.max.bytes': {
+    type: 'int',
+    scope: 'node',
+    default: 1_048_576,
+    min: 1,
+    doc: 'The most metadata that a node asks for in one fetch (KIP-1219). A larger batch is still sent, and no response has more than 8 MiB otherwise.',
+  },
+  'controller.quorum.fetch.snapshot.max.bytes': {
+    type: 'int',
+    scope: 'node',
+    default: 1_048_576,
+    min: 1,
+    doc: 'The size of the parts in which a node fetches a snapshot of the metadata (KIP-1219). No part has more than 8 MiB.',
+  },
   'controller.quorum.election.backoff.max.ms': {
     type: 'int',
     scope: 'node',
