@@ -1,7 +1,10 @@
+import { NodeClock } from '../../env/node/clock.ts'
 import { isSameProcessAlive, ownIdentity } from '../../env/node/directory-lock.ts'
 import { environmentVariables } from '../../env/node/variables.ts'
+import { NotYet, poll } from '../../env/until.ts'
 import type { ClearRecordsOptions } from '../contract.ts'
 import type { AdminClient } from './admin-client.ts'
+import type { Rival } from './test-workers.ts'
 
 /** The variables in which Vitest, Jest, Mocha, Playwright and Cucumber number their workers. */
 const NUMBERS = [
@@ -12,7 +15,10 @@ const NUMBERS = [
   'CUCUMBER_WORKER_ID',
 ]
 const REMEDY =
-  'Give each file a broker with connectBroker({ newBroker: { topics } }), clear only topics of its own with clearRecords({ topics }), or run the files in turn (--no-file-parallelism in Vitest, --runInBand in Jest).'
+  'Give each file a broker with connectBroker({ newBroker: { topics } }), clear only topics of its own with clearRecords({ topics }), or run the files in turn (--no-file-parallelism in Vitest, --runInBand in Jest). Packages that run at once each need their own `ottla run`.'
+/** Vitest starts the process of the next file while that of the last one, of the same number, ends. */
+const ENDING_MS = 3_000
+const numberIn = (name: string) => name.split(' in process ')[0]
 
 /** This process or thread as a worker of a test runner, which shares a broker with the others. */
 export class OwnWorker {
@@ -28,7 +34,8 @@ export class OwnWorker {
     // The runner of Node starts a process for each file, and gives it no number.
     if (variable === undefined && variables['NODE_TEST_CONTEXT'] === undefined) return undefined
     const identity = ownIdentity()
-    const name = variable ? `${variable}=${variables[variable]}` : `process ${identity.pid}`
+    // The number only tells the threads of a process apart, since each runner has a worker 1.
+    const name = `${variable ? `${variable}=${variables[variable]} in ` : ''}process ${identity.pid}`
     return new OwnWorker(admin, name, await admin.call('workers.join', { name, identity }))
   }
 
@@ -51,16 +58,24 @@ export class OwnWorker {
    */
   async requireAlone(call: string, options: ClearRecordsOptions = {}): Promise<string[]> {
     await this.use(options.topics ?? [])
-    const { filled, rivals } = await this.#admin.call('workers.rivals', this.#name, options)
-    for (const rival of rivals) {
-      // The broker may be in a container, where it cannot see the processes of the tests.
-      if (!isSameProcessAlive(rival.identity)) continue
-      const verb = rival.isSure ? 'uses' : 'may use'
-      throw new Error(
-        `${call} would remove the records of ${rival.topic}, which another test worker (${rival.name}) ${verb} in parallel. ${REMEDY}`,
-      )
+    const isNamesake = ({ name }: Rival) => numberIn(name) === numberIn(this.#name)
+    // The broker may be in a container, where it cannot see the processes of the tests.
+    const isAlive = ({ identity }: Rival) => isSameProcessAlive(identity)
+    const look = () => this.#admin.call('workers.rivals', this.#name, options)
+    let found = await look()
+    const namesakes = found.rivals.filter(isNamesake)
+    if (namesakes.length > 0) {
+      await poll(new NodeClock(), ENDING_MS, () => !namesakes.some(isAlive) || new NotYet(''))
+      // A file inherits the topics of those that ran before it.
+      await this.use(namesakes.flatMap((it) => (isAlive(it) ? [] : (it.used ?? []))))
+      found = await look()
     }
-    return filled
+    const rival = found.rivals.find(isAlive)
+    if (rival === undefined) return found.filled
+    const verb = rival.isSure ? 'uses' : 'may use'
+    throw new Error(
+      `${call} would remove the records of ${rival.topic}, which another test worker (${rival.name}) ${verb} in parallel. ${REMEDY}`,
+    )
   }
 
   leave(): Promise<void> {

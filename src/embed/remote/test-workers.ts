@@ -6,7 +6,7 @@ import type { Identity } from '../../env/node/directory-lock.ts'
 const MAX_KNOWN = 1_000
 
 export interface TestWorker {
-  /** Files that run in turn have the same name, such as `VITEST_POOL_ID=1`. */
+  /** Such as `VITEST_POOL_ID=1 in process 70`. Release 0.6.0 sends only the number. */
   readonly name: string
   readonly identity: Identity
 }
@@ -16,6 +16,8 @@ export interface Rival extends TestWorker {
   readonly topic: string
   /** False if a client has written them, whose worker the broker cannot know. */
   readonly isSure: boolean
+  /** All its topics that have records. Release 0.6.0 lacks this. */
+  readonly used?: readonly string[]
 }
 
 /** The connections of `connectBroker` that come from workers, and the topics of each. */
@@ -46,10 +48,10 @@ export class TestWorkers {
     const own = all.filter((it) => it.name === name)
     const foreign = filled.find((topic) => !own.some(({ topics }) => topics.has(topic)))
     return all.flatMap(({ topics, ...other }) => {
-      const used = filled.find((topic) => topics.has(topic))
-      const topic = used ?? foreign
+      const used = filled.filter((topic) => topics.has(topic))
+      const topic = used[0] ?? foreign
       if (other.name === name || topic === undefined) return []
-      return { topic, isSure: used !== undefined, ...other }
+      return { topic, used, isSure: used.length > 0, ...other }
     })
   }
 }

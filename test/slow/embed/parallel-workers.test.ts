@@ -41,6 +41,7 @@ async function shared() {
 it.each([
   [{ VITEST_POOL_ID: '1' }, { VITEST_POOL_ID: '2' }],
   [{ JEST_WORKER_ID: '1' }, { JEST_WORKER_ID: '2' }],
+  [{ VITEST_POOL_ID: '1' }, { VITEST_POOL_ID: '1' }],
   [{ NODE_TEST_CONTEXT: 'child' }, { NODE_TEST_CONTEXT: 'child' }],
 ])('the records of a worker with %j are safe until it ends', async (one, other) => {
   const { worker } = await shared()
@@ -63,7 +64,7 @@ it("records of an application may be any worker's, until the others have closed"
   const [first, second] = [worker({ VITEST_POOL_ID: '1' }), worker({ VITEST_POOL_ID: '2' })]
   await first('clearRecords')
   await broker.produce('invoices', ['tea'])
-  await expect(second('clearRecords')).rejects.toThrow('(VITEST_POOL_ID=1) may use')
+  await expect(second('clearRecords')).rejects.toThrow(/VITEST_POOL_ID=1 in .* may use/)
   await first('close')
   await second('clearRecords')
 })
@@ -84,8 +85,22 @@ it('files that run in turn clear everything, also what a global setup has writte
   )
   await setup('produce', 'mails', ['seed'])
   await first('produce', 'invoices', ['tea'])
-  await second('clearRecords')
+  await second('records', 'invoices')
+  // Vitest does not await the end of a file's process.
+  const clearing = second('clearRecords')
+  await first('records', 'invoices')
+  await Promise.all([clearing, first.end()])
   expect([await second('records', 'invoices'), await second('records', 'mails')]).toEqual([0, 0])
+})
+
+it('a file inherits the topics of the one before it, while another worker runs', async () => {
+  const { worker } = await shared()
+  const [first, second, other] = ['1', '1', '2'].map((id) => worker({ VITEST_POOL_ID: id }))
+  await other('records', 'mails')
+  for (const topic of ['invoices', 'mails']) await first('produce', topic, ['tea'])
+  await first.end()
+  await second('clearRecords')
+  expect(await second('records', 'mails')).toBe(0)
 })
 
 describe('newBroker', () => {
