@@ -18,7 +18,7 @@ export const SETS = {
     'test/{cluster,operator,slow}/**/*.test.ts',
     'test/sim/{bad-disk,breakages,cluster,compacted-replicas,enumeration,failover,first-node,histories,metadata-damage,quorum,simulate}.test.ts',
     'test/sim/services/simulate.test.ts',
-    'test/docs/{examples,first-pages}.test.ts',
+    'test/docs/{examples,first-pages,twins}.test.ts',
     'test/hostile/fuzz.test.ts',
     'test/unit/broker/group/{properties,consumer-properties}.test.ts',
     'test/unit/broker/log/crash.test.ts',

@@ -51,7 +51,7 @@ const goTest = ['go', 'test', '-count=1', '-shuffle=on']
 const THREE = /= 3 passed(, \d+ warnings?)? in/
 const examples = [
   testRun('the example for Go', goTest, /^ok\s+billing/m),
-  testRun('one test of the example for Go', [...goTest, '-run=Rejected'], /^ok\s+billing\s+\S+$/m),
+  testRun('one test of the example for Go', [...goTest, '-run=NotBilled'], /^ok\s+billing\s+\S+$/m),
   testRun('the example for pytest', [...pytest, 'test_billing.py'], THREE),
   testRun('the example for pytest, with two workers', [...pytest, '-n2', 'test_billing.py'], THREE),
   testRun(

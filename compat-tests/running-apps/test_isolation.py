@@ -75,7 +75,7 @@ def values(ottla, topic, **options):
 
 def require_no_mail(ottla, order):
     write(ottla, [order])
-    ottla.call("DELETE", "/records", keep=["mails"], **PATIENT)
+    ottla.call("POST", "/idle/wait", **PATIENT)
     if order in [record["value"] for record in ottla.call("GET", "/topics/mails/records")]:
         raise WronglyBilled(order)
 

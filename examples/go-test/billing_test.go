@@ -36,10 +36,10 @@ func TestEachOrderGetsAnInvoice(t *testing.T) {
 	}
 }
 
-func TestAnEmptyOrderIsRejected(t *testing.T) {
+func TestAnEmptyOrderIsNotBilled(t *testing.T) {
 	isolate(t)
 	ottla.Call(t, "POST", "/topics/orders/records", `{"records": [{"value": {"id": 4, "count": 0}}]}`)
-	ottla.Call(t, "POST", "/topics/rejected/records/wait", `{"where": {"valueContaining": {"id": 4}}}`)
+	ottla.Call(t, "POST", "/idle/wait", "")
 	if invoices := ottla.Call(t, "GET", "/topics/invoices/records", ""); len(invoices) > 0 {
 		t.Errorf("got %v", invoices)
 	}

@@ -35,7 +35,8 @@ def test_each_order_gets_an_invoice(ottla):
     assert [json.loads(each["value"])["order"] for each in invoices] == [1, 2, 3]
 
 
-def test_an_empty_order_is_rejected(ottla):
+def test_an_empty_order_is_not_billed(ottla):
     ottla.call("POST", "/topics/orders/records", records=[{"value": {"id": 4, "count": 0}}])
-    ottla.call("POST", "/topics/rejected/records/wait", where={"valueContaining": {"id": 4}})
+    ottla.call("POST", "/idle/wait")
+    ottla.call("POST", "/topics/orders/consumers/wait")  # Without a group, only this shows a crash.
     assert ottla.call("GET", "/topics/invoices/records") == []

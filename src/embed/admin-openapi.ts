@@ -112,7 +112,7 @@ const SCHEMAS = {
   }),
 }
 
-/** The fields of queries and bodies. A name has the same type in all routes but one. */
+/** The fields of queries and bodies. Only `topics` has two types. */
 const FIELDS: Fields = {
   action: ref('Action'),
   anyReplicationFactor: about('Accepts topics with more replicas than brokers.', BOOLEAN),
@@ -151,7 +151,7 @@ const FIELDS: Fields = {
   waitForFetch: about('With false, a client that keeps asking for the end counts.', BOOLEAN),
   where: ref('Where'),
 }
-const FIELDS_OF_CLEARING: Fields = { ...FIELDS, topics: about('The only topics to clear.', TEXTS) }
+const FIELDS_OF_WAITING: Fields = { ...FIELDS, topics: about('The only topics that count.', TEXTS) }
 
 const RECORDS = listOf(ref('Record'))
 const OPERATIONS: Readonly<Record<string, [id: string, summary: string, response?: object]>> = {
@@ -160,6 +160,7 @@ const OPERATIONS: Readonly<Record<string, [id: string, summary: string, response
   'DELETE /brokers/:broker': ['removeBroker', 'Stops an added broker.'],
   'POST /reset': ['reset', 'Deletes all topics, groups and altered configs.'],
   'DELETE /records': ['clearRecords', 'Lets the clients finish, and removes all records.'],
+  'POST /idle/wait': ['waitForIdle', 'Waits until the application has finished.'],
   'POST /topics': ['createTopics', 'Creates the topics that do not exist.'],
   'GET /clock': ['getClock', "Returns the broker's time.", TIME],
   'POST /clock/freeze': ['freezeClock', 'Stops the clock.'],
@@ -243,7 +244,7 @@ export function adminDocument(routes: readonly Route[]): object {
 function operationOf({ method, path, fields }: Route): object {
   const short = path.replace('/v1/test', '').replace('/brokers/:broker/', '/')
   const [id, summary, schema = object({})] = OPERATIONS[`${method} ${short}`]!
-  const schemas = id === 'clearRecords' ? FIELDS_OF_CLEARING : FIELDS
+  const schemas = 'quietMs' in fields ? FIELDS_OF_WAITING : FIELDS
   const given = Object.keys(fields).map((name) => [name, schemas[name]!] as const)
   const needed = Object.keys(fields).filter((name) => fields[name]?.isRequired)
   const inQuery =

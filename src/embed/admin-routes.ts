@@ -21,6 +21,7 @@ import {
   RESET,
   WAIT,
   WAIT_FOR_CONSUMER,
+  WAIT_FOR_IDLE,
   WAIT_FOR_RECORDS,
 } from './signatures.ts'
 import { TOPICS } from './topic-fields.ts'
@@ -66,6 +67,7 @@ function route<Given extends object>(
 export const brokerRoutes: readonly AdminRoute[] = [
   route('POST', '/reset', RESET, ({ broker, given }) => broker.reset(given)),
   route('DELETE', '/records', CLEAR, ({ broker, given }) => broker.clearRecords(given)),
+  route('POST', '/idle/wait', WAIT_FOR_IDLE, ({ broker, given }) => broker.waitForIdle(given)),
   route<{ topics: NewTopic[] }>(
     'POST',
     '/topics',

@@ -214,7 +214,8 @@ export interface TestIsolation {
    * Isolates tests while the application runs. It waits until consumers have finished their records
    * and no transaction is open, and then removes the records of all topics. Topics, groups,
    * producers and schemas stay, offsets go on, and those of groups move up to the new start. The
-   * error after a timeout names who is not done.
+   * error after a timeout names who is not done. It warns if a consumer has gone without finishing
+   * one of the records. To expect no record, use `waitForIdle`.
    *
    * ```js
    * await broker.produce('orders', ['tea'])
@@ -228,6 +229,18 @@ export interface TestIsolation {
    * fetches each partition, and all groups that subscribe to the topic know where they start.
    */
   waitForConsumer(topic: string, options?: WaitForConsumerOptions): Promise<void>
+  /**
+   * Resolves when the application has finished, so that a test can expect no record. All consumers
+   * have then fetched their records, all groups have committed them, and no transaction is open.
+   * No record was written, fetched or committed for `quietMs`, counted from the call at the
+   * earliest. It fails, and names the group, if a consumer has gone without finishing a record.
+   *
+   * ```js
+   * await broker.waitForIdle({ quietMs: 500 })
+   * assert.deepEqual(await broker.records('orders'), [])
+   * ```
+   */
+  waitForIdle(options?: WaitForIdleOptions): Promise<void>
 }
 
 /** What a broker and a cluster report with the options `check` and `chaos`. */
@@ -422,6 +435,22 @@ export interface ResetOptions {
   readonly declared?: boolean
 }
 
+export interface WaitForIdleOptions {
+  /** The only topics whose consumers and writers count. They must exist. Default: all. */
+  readonly topics?: readonly string[]
+  /** Groups and client ids of consumers that may be stuck or gone. A `*` ends a prefix. */
+  readonly ignore?: readonly string[]
+  /** With false, a group has finished once it has fetched all records. Default: true. */
+  readonly waitForCommits?: boolean
+  /**
+   * How long no record may have been written, fetched or committed. Default: 2,000, and 5,000 for a
+   * consumer that has stopped fetching.
+   */
+  readonly quietMs?: number
+  /** When the wait fails, but never before `quietMs`. Default: 10,000 more than `quietMs`. */
+  readonly timeoutMs?: number
+}
+
 export interface ClearRecordsOptions extends WaitOptions {
   /** The only topics that are waited for and cleared. They must exist. Default: all. */
   readonly topics?: readonly string[]
@@ -435,9 +464,9 @@ export interface ClearRecordsOptions extends WaitOptions {
   /** With false, a group has finished once it has fetched all records. Default: true. */
   readonly waitForCommits?: boolean
   /**
-   * How long no client may have got, written or committed a record. Default: 150 if all consumers
-   * commit after their handlers, and else 1,200, or 2,200 with kafka-go. A consumer that has
-   * stopped fetching gets 5,000.
+   * How long no client may have got, written or committed a record. A given time counts from the
+   * call at the earliest. Default: 150 if all consumers commit after their handlers, and else 1,200,
+   * or 2,200 with kafka-go. A consumer that has stopped fetching gets 5,000.
    */
   readonly quietMs?: number
 }

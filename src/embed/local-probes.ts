@@ -1,5 +1,6 @@
 import { escapeControls } from '../base/escape-controls.ts'
 import { topicIn } from '../base/partition-key.ts'
+import { SHARE_STATE_TOPIC } from '../config/internal-topics.ts'
 import { warn } from '../env/node/warning.ts'
 import { NotYet } from '../env/until.ts'
 import type { ClusterView } from './cluster-view.ts'
@@ -7,11 +8,13 @@ import {
   commitLines,
   consumerLines,
   positionLines,
+  SHOWN_LINES,
   startText,
   unreadLines,
 } from './consumers/consumer-text.ts'
 import type { KnownConsumers } from './consumers/known-consumers.ts'
 import type { ReadyConsumers } from './consumers/ready-consumers.ts'
+import type { WaitForIdleOptions } from './contract.ts'
 import { caughtUp, groupIn } from './groups.ts'
 import type { Instruments } from './instruments.ts'
 import type { TopicRecords } from './records/topic-records.ts'
@@ -30,6 +33,7 @@ export function localProbes(
     ...consumerLines(consumers, groupId),
     ...positionLines(view, consumers),
   ]
+  let lastUnread: string | undefined
   return {
     async topic(topic, reading) {
       view.requireOpen()
@@ -63,6 +67,20 @@ export function localProbes(
       return clearIfIdle(view, instruments, options, allowed)
     },
 
+    async idle(options) {
+      const { isIdle } = await import('./consumers/idle.ts')
+      await records.produced()
+      await ready.ofNewcomers()
+      view.requireOpen()
+      const result = await isIdle(view, instruments, options)
+      // Webhooks and the gateways read through share groups, and no request of a client shows that.
+      const mayBeServed = view.image.topicsByName.has(SHARE_STATE_TOPIC)
+      const unread = result === true && !mayBeServed ? unreadWarning(consumers, options) : undefined
+      if (unread !== undefined && unread !== lastUnread) warn(unread)
+      lastUnread = unread
+      return result
+    },
+
     async caughtUp(groupId, topic) {
       view.requireOpen()
       const lines = () => [...troubles(groupId), ...commitLines(consumers, groupId)]
@@ -86,6 +104,19 @@ function warnOfSkipped(known: KnownConsumers, groupId: string, only: string | un
   if (group === undefined || skipped === undefined) return
   group.skipsWrites.clear()
   warn(escapeControls(`caughtUp passes, but ${startText(group, ...skipped)}`))
+}
+
+/** An application that starts after the test has written looks idle, and has done nothing. */
+function unreadWarning(known: KnownConsumers, { topics }: WaitForIdleOptions) {
+  const written = [...known.writes].flatMap(([topic, { clientId }]) =>
+    clientId === undefined && topics?.includes(topic) !== false ? topic : [],
+  )
+  const groups = [...known.groups.values()]
+  const read = new Set(groups.flatMap(({ delivered }) => [...delivered.keys()].map(topicIn)))
+  for (const { topic, hasWorked } of known.allPositions) if (hasWorked) read.add(topic)
+  if (written.length === 0 || written.some((topic) => read.has(topic))) return undefined
+  const names = written.slice(-SHOWN_LINES).join(', ')
+  return `no consumer has got the records that the test has written to ${names}. If your application should, await waitForConsumer(topic) before you write.`
 }
 
 function withLines({ complaint }: NotYet, lines: () => string[]): NotYet {

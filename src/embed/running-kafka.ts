@@ -29,6 +29,7 @@ import type {
   StartOptions,
   StoredRecord,
   WaitForConsumerOptions,
+  WaitForIdleOptions,
   WaitForRecordsOptions,
   WaitOptions,
 } from './contract.ts'
@@ -205,7 +206,7 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     const refill = async () => {
       await view.change(({ controller }) => controller.removeEverything())
       for (const { controller } of view.running) controller.topics.deletedNames.clear()
-      this.#instruments.resets.noteReset()
+      this.#instruments.resets.noteReset(this.#here.nodes.length)
       this.#instruments.reset()
       await this.emptied()
       await createTopics(view, topics)
@@ -308,6 +309,10 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
 
   waitForConsumer(topic: string, options?: WaitForConsumerOptions): Promise<void> {
     return this.#waits.forConsumer(topic, options)
+  }
+
+  waitForIdle(options?: WaitForIdleOptions): Promise<void> {
+    return this.#waits.forIdle(options)
   }
 
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void> {

@@ -67,13 +67,16 @@ export const WAIT_FOR_CONSUMER: OptionKinds<Api.WaitForConsumerOptions> = {
   waitForFetch: FLAG,
   ...WAIT,
 }
-export const CLEAR: OptionKinds<Api.ClearRecordsOptions> = {
+export const WAIT_FOR_IDLE: OptionKinds<Api.WaitForIdleOptions> = {
   topics: listOf('topics', TEXT),
-  keep: listOf('topics', TEXT),
   ignore: IGNORED,
   waitForCommits: FLAG,
   quietMs: COUNT,
   ...WAIT,
+}
+export const CLEAR: OptionKinds<Api.ClearRecordsOptions> = {
+  keep: listOf('topics', TEXT),
+  ...WAIT_FOR_IDLE,
 }
 export const RESET: OptionKinds<Api.ResetOptions> = {
   clock: FLAG,
@@ -139,6 +142,7 @@ export const CONTROLS: Signatures<Api.BrokerControls & Api.TestIsolation> = {
     takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },
   },
   waitForConsumer: { takes: { topic: NAME, options: objectOf(WAIT_FOR_CONSUMER) } },
+  waitForIdle: { takes: { options: objectOf(WAIT_FOR_IDLE) }, mayBeHook: true },
   caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
 }
 

@@ -1,11 +1,14 @@
 import type { Clock } from '../env/env.ts'
-import { NotYet, type Probe, until } from '../env/until.ts'
+import { pause } from '../env/pause.ts'
+import { DEFAULT_TIMEOUT_MS, NotYet, type Probe, until } from '../env/until.ts'
+import { QUIET_MS } from './consumers/verdicts.ts'
 import type {
   ClearRecordsOptions,
   GroupSnapshot,
   GroupState,
   StoredRecord,
   WaitForConsumerOptions,
+  WaitForIdleOptions,
   WaitForRecordsOptions,
   WaitOptions,
 } from './contract.ts'
@@ -28,6 +31,7 @@ export interface Probes {
     partition: number | undefined,
     options?: WaitForConsumerOptions,
   ): Promise<true | NotYet>
+  idle(options: WaitForIdleOptions): Promise<true | NotYet>
   /** Removes the records, unless a client still has work to do, or one is outside `allowed`. */
   clear(options: ClearRecordsOptions, allowed?: readonly string[]): Promise<true | NotYet>
 }
@@ -82,7 +86,23 @@ export class Waits {
   }
 
   async clearRecords(options: ClearRecordsOptions = {}): Promise<void> {
-    await this.#until(options.timeoutMs, () => this.#probes.clear(options))
+    await this.#afterQuiet(options.quietMs ?? 0, options, () => this.#probes.clear(options))
+  }
+
+  async forIdle(options: WaitForIdleOptions = {}): Promise<void> {
+    await this.#afterQuiet(options.quietMs ?? QUIET_MS, options, () => this.#probes.idle(options))
+  }
+
+  /** A probe looks back over the quiet time, so the first one follows the call by that much. */
+  async #afterQuiet(quietMs: number, options: WaitOptions, probe: Probe<true>): Promise<void> {
+    const { timeoutMs = quietMs + DEFAULT_TIMEOUT_MS } = options
+    const quiet = quietMs > 0 ? pause(this.#clock, quietMs) : undefined
+    const afterQuiet = async () => {
+      await quiet
+      return probe()
+    }
+    if (quiet) this.#running.set(afterQuiet, new NotYet(`it needs ${quietMs} ms of quiet`))
+    await this.#until(timeoutMs, afterQuiet)
   }
 
   async #until<Value>(timeoutMs: number | undefined, probe: Probe<Value>): Promise<Value> {

@@ -2,7 +2,7 @@ import { Backoff } from '../base/backoff.ts'
 import type { Clock } from './env.ts'
 import { pause } from './pause.ts'
 
-const DEFAULT_TIMEOUT_MS = 10_000
+export const DEFAULT_TIMEOUT_MS = 10_000
 
 /** What a probe returns while its condition does not hold. */
 export class NotYet {

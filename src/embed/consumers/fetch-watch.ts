@@ -1,5 +1,5 @@
 // Notes where each connection fetches, with or without a group, and who writes to which topic.
-import { ErrorCode, type FetchRequest } from '#protocol'
+import { ErrorCode, type FetchRequest, type ResponseDrafts } from '#protocol'
 import { partitionName } from '../../base/partition-key.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
@@ -22,7 +22,10 @@ export function fetchWatches(known: KnownConsumers): Watches {
   }
   return {
     Fetch: (...call) => noteFetch(known, ...call),
-    ShareFetch: acknowledge,
+    ShareFetch(context, request, onResponse) {
+      acknowledge(context, request, () => {})
+      onResponse((response) => noteAcquired(known, context, request.groupId ?? '', response))
+    },
     ShareAcknowledge: acknowledge,
     Produce: ({ broker, clientId }, { topicData }) => {
       for (const { name, topicId } of topicData) {
@@ -81,11 +84,21 @@ function noteFetch(
         position.errorCode = errorCode ?? ErrorCode.NONE
         if (!records?.length) continue
         client?.fetchedTo.set(position.name, highWatermark)
+        const delivery = {
+          position,
+          topicId: position.topicId,
+          clientId: fetcher.clientId,
+          firstOffset: position.offset,
+          endOffset: highWatermark,
+        }
         // Some clients look up the end of a partition, and then start before it.
-        const isOwner = (it: KnownMember) => it.client === client && it.assigned.has(position.name)
+        const isOwner = (it: KnownMember) =>
+          it.client === client && it.assigned.has(position.name) && known.mayRun(it)
         for (const group of known.groups.values()) {
           const isBefore = position.offset < (group.startedAt.get(position.name) ?? 0)
-          if (isBefore && group.find(isOwner)) group.startedAt.delete(position.name)
+          if (!group.find(isOwner)) continue
+          if (isBefore) group.startedAt.delete(position.name)
+          if (position.isOfGroup) group.noteDelivery(position.name, delivery)
         }
         if (position.hasGotRecords) continue
         fetcher.mayPauseForHandler = position.hasGotRecords = position.hasWorked = true
@@ -93,6 +106,24 @@ function noteFetch(
       }
     }
   })
+}
+
+function noteAcquired(
+  known: KnownConsumers,
+  { broker, clientId }: RequestContext,
+  groupId: string,
+  response: ResponseDrafts['ShareFetch'] | undefined,
+): void {
+  for (const { topicId = '', partitions = [] } of response?.responses ?? []) {
+    const topic = topicOf(broker, undefined, topicId)?.name ?? ''
+    for (const { partitionIndex = 0, acquiredRecords = [] } of partitions) {
+      const { firstOffset } = acquiredRecords[0] ?? {}
+      if (firstOffset === undefined) continue
+      const endOffset = (acquiredRecords.at(-1)?.lastOffset ?? firstOffset) + 1
+      const delivery = { topicId, clientId: clientId ?? '', firstOffset, endOffset }
+      known.groups.get(groupId)?.noteDelivery(partitionName(topic, partitionIndex), delivery)
+    }
+  }
 }
 
 function positionOf(known: KnownConsumers, fetcher: KnownFetcher, topic: TopicImage, at: number) {

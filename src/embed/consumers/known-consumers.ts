@@ -100,6 +100,16 @@ export interface KnownMember {
   assigned: Map<string, AssignedPartition>
 }
 
+/** The records of a partition that a group has got since the partition was last cleared. */
+export interface Delivery {
+  readonly topicId: string
+  readonly clientId: string
+  readonly firstOffset: number
+  readonly endOffset: number
+  /** Where the last of them were fetched. A share group has no position. */
+  readonly position?: FetchPosition
+}
+
 export class KnownGroup {
   readonly groupId: string
   readonly members = new Set<KnownMember>()
@@ -108,6 +118,7 @@ export class KnownGroup {
   /** The part of `startedAt` behind records that are from the test or a client, not from a seed. */
   readonly skipsWrites = new NewestMap<number>(MAX_PARTITIONS)
   readonly committed = new NewestMap<number>(MAX_PARTITIONS)
+  readonly delivered = new NewestMap<Delivery>(MAX_PARTITIONS)
   /** Topics to which the test has written although the group was not ready for them. */
   readonly unreadyTopics = new Set<string>()
   type: 'classic' | 'consumer' | 'share' = 'classic'
@@ -120,6 +131,12 @@ export class KnownGroup {
 
   find(isWanted: (member: KnownMember) => boolean): KnownMember | undefined {
     return [...this.members].find(isWanted)
+  }
+
+  noteDelivery(name: string, delivery: Delivery): void {
+    const before = this.delivered.get(name)
+    const { firstOffset } = before?.topicId === delivery.topicId ? before : delivery
+    this.delivered.set(name, { ...delivery, firstOffset })
   }
 }
 
@@ -271,9 +288,10 @@ export class KnownConsumers {
     for (const topic of this.writes.keys()) if (isFinished(topic)) this.writes.delete(topic)
     for (const position of this.allPositions) position.hasWorked &&= !isFinished(position.topic)
     for (const { fetchedTo } of this.clients.values()) forget(fetchedTo, isFinished)
-    for (const { startedAt, skipsWrites } of this.groups.values()) {
+    for (const { startedAt, skipsWrites, delivered } of this.groups.values()) {
       forget(skipsWrites, isFinished)
       forget(startedAt, isRemoved)
+      forget(delivered, isRemoved)
     }
   }
 

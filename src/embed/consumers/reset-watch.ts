@@ -39,8 +39,9 @@ export class ResetWatch {
   }
 
   /** Must be called when a reset has deleted the topics, before the consumers are reset. */
-  noteReset(): void {
+  noteReset(nodeCount: number): void {
     const known = this.#known
+    if (nodeCount > 1) this.#warnOfRunning()
     this.#resetAtMs = known.nowMs
     for (const id of [...this.#transactionalIds.keys()]) this.#transactionalIds.set(id, true)
     this.#busy = known.positions.filter((it) => this.#mayBeBusy(it))
@@ -60,6 +61,17 @@ export class ResetWatch {
       Produce: this.#produce,
       Fetch: this.#fetch,
     }
+  }
+
+  #warnOfRunning(): void {
+    const known = this.#known
+    const group = [...known.groups.values()].find((it) => known.liveMembersOf(it).length > 0)
+    const reader = known.positions.find((it) => !it.isOfGroup && known.isReading(it))?.fetcher
+    const subject = group
+      ? `group ${shortLine(group.groupId)}`
+      : reader && clientText(reader.clientId)
+    if (subject === undefined) return
+    warn(`reset has met ${subject} on a cluster, which may stall or miss records. ${REMEDY}`)
   }
 
   #mayBeBusy({ fetcher, name, offset, hasGotRecords, gotAtMs, isOfGroup }: FetchPosition): boolean {

@@ -6,7 +6,7 @@ import { unlessRefused } from '../../broker/group/unless-refused.ts'
 import { NotYet } from '../../env/until.ts'
 import type { ClusterView, Source } from '../cluster-view.ts'
 import type { ClearRecordsOptions } from '../contract.ts'
-import { shortLine } from '../failure-text.ts'
+import { OPEN_TRANSACTION, shortLine } from '../failure-text.ts'
 import { committedOffsets, coordinatorOf } from '../groups.ts'
 import type { Instruments } from '../instruments.ts'
 import { RecordReader } from '../records/record-reader.ts'
@@ -19,7 +19,7 @@ import {
   type KnownGroup,
   type KnownMember,
 } from './known-consumers.ts'
-import { NEXT_REQUEST_MS, progressOf } from './verdicts.ts'
+import { NEXT_REQUEST_MS, progressOf, QUIET_MS } from './verdicts.ts'
 
 /** The time for a write that a handler has begun, and has not awaited. */
 const SHORT_QUIET_MS = 150
@@ -42,6 +42,8 @@ export class UnfinishedWork {
   readonly #positions: ReadonlyMap<string, FetchPosition[]>
   /** Lines that may be due to another group with the same client id. */
   readonly #doubts: string[] = []
+  /** `clearRecords` precedes each test, and saves time by what it knows of some libraries. */
+  readonly #isClearing: boolean
   #quietMs = SHORT_QUIET_MS
 
   /** `sources` has the partitions that are not empty, by name. */
@@ -50,7 +52,9 @@ export class UnfinishedWork {
     instruments: Instruments,
     sources: ReadonlyMap<string, Source>,
     options: ClearRecordsOptions,
+    call: 'clearRecords' | 'waitForIdle',
   ) {
+    this.#isClearing = call === 'clearRecords'
     this.#view = view
     this.#known = instruments.consumers
     this.#instruments = instruments
@@ -101,19 +105,19 @@ export class UnfinishedWork {
       const hasGotRecords = member?.client.fetchedTo.has(name) === true
       const offset = Math.max(committed.get(name) ?? 0, startedAt.get(name) ?? 0)
       const isCommitted = !(await new RecordReader(this.#view).hasRecordFrom(source, offset))
-      if (hasGotRecords && !(isCommitted && member?.showsEndBy))
-        this.#allowForHandler(member.client.id)
+      const showsEndBy = this.#isClearing ? member?.showsEndBy : undefined
+      if (hasGotRecords && !(isCommitted && showsEndBy)) this.#allowForHandler(member.client.id)
       const isAtEnd = () => member !== undefined && this.#fetchesAtEnd(member, name, source)
       if (isCommitted) {
         // aiokafka, for one, commits during its handler, but does not fetch.
-        const mustFetch = hasGotRecords && member.showsEndBy !== 'commit' && !member.caller?.closed
+        const mustFetch = hasGotRecords && showsEndBy !== 'commit' && !member.caller?.closed
         if (mustFetch && !isAtEnd()) this.#doubts.push(`${stoppedText(subject, name)}. ${hint}`)
         continue
       }
       const needsNoCommit =
         !hasGotRecords ||
         this.#options.waitForCommits === false ||
-        (member?.showsEndBy === 'commit and fetch' && committed.size === 0)
+        (showsEndBy === 'commit and fetch' && committed.size === 0)
       if (!isAtEnd()) {
         lines.push(`${subject} has not finished ${placeText(name, offset, source)}. ${hint}`)
       } else if (!needsNoCommit) {
@@ -199,7 +203,7 @@ export class UnfinishedWork {
         return name === undefined || this.#isIgnored(name) ? [] : this.#ofShare(groups, groupId)
       })
       return [
-        ...open.map((it) => `the transaction of ${shortLine(it.transactionalId)} is open`),
+        ...open.map((it) => `${OPEN_TRANSACTION} ${shortLine(it.transactionalId)} is open`),
         ...(await Promise.all(webhooks)).flat(),
       ]
     })
@@ -239,13 +243,14 @@ export class UnfinishedWork {
 
   #ofRecentActivity(cleared: ReadonlySet<string>): string[] {
     const { nowMs, writes, workedAtMs } = this.#known
-    const { quietMs = this.#quietMs, topics } = this.#options
+    const { quietMs = this.#isClearing ? this.#quietMs : QUIET_MS, topics } = this.#options
+    const remedy = this.#isClearing ? 'keep that topic' : 'name the others in the option topics'
     const sinceMs = nowMs - quietMs
-    const lines = [...writes].flatMap(([topic, { clientId, atMs }]) =>
-      clientId !== undefined && atMs > sinceMs && cleared.has(topic)
-        ? `${clientText(clientId)} still writes to ${topic}; if it always does, keep that topic`
-        : [],
-    )
+    const lines = [...writes].flatMap(([topic, { clientId, atMs }]) => {
+      if (atMs <= sinceMs || !cleared.has(topic)) return []
+      if (clientId === undefined) return this.#isClearing ? [] : `the test still writes to ${topic}`
+      return `${clientText(clientId)} still writes to ${topic}; if it always does, ${remedy}`
+    })
     const isBusy = [...workedAtMs].some(
       ([topic, atMs]) => atMs > sinceMs && (topics === undefined || cleared.has(topic)),
     )

@@ -7,6 +7,9 @@ export const IDLE_GAP_MS = 50
 /** The time for the handler of a consumer that has stopped fetching. */
 export const HANDLER_MS = 5_000
 
+/** The quiet time of `waitForIdle`. Producers hold a record back for up to a second by default. */
+export const QUIET_MS = 2_000
+
 /** A consumer is late if it is not ready, and is no longer waited for. */
 export type Readiness = 'ready' | 'awaited' | 'late'
 

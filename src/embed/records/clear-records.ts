@@ -2,9 +2,11 @@ import { KafkaError } from '#protocol'
 import { partitionName } from '../../base/partition-key.ts'
 import { orKafkaError } from '../../broker/api/responses.ts'
 import { refusalOfMirror } from '../../broker/replica/produce/mirror-refusal.ts'
+import { warn } from '../../env/node/warning.ts'
 import { NotYet } from '../../env/until.ts'
 import type { ClusterView, Source } from '../cluster-view.ts'
 import { SHOWN_LINES } from '../consumers/consumer-text.ts'
+import { goneLines } from '../consumers/gone-consumers.ts'
 import { isIgnored, type KnownConsumers, type TopicFilter } from '../consumers/known-consumers.ts'
 import { UnfinishedWork } from '../consumers/unfinished-work.ts'
 import type { ClearRecordsOptions } from '../contract.ts'
@@ -37,29 +39,25 @@ export async function clearIfIdle(
   const copy = chosen.find(({ replica }) => refusalOfMirror(replica))?.replica.topic
   if (copy !== undefined) throw new Error(`${copy} is the read-only copy of a mirror; keep it`)
   const topics = new Set(chosen.map(({ replica }) => replica.topic))
-  const filled = all.filter(({ replica, endOffset }) => replica.log.logStartOffset < endOffset)
-  const added = filled.find(
+  const sources = filledIn(all)
+  const added = [...sources.values()].find(
     ({ replica: { topic } }) => topics.has(topic) && allowed?.includes(topic) === false,
   )
   if (added !== undefined) return notYet(`a write to ${added.replica.topic} is under way`)
-  const sources = new Map(
-    filled.map((it) => [partitionName(it.replica.topic, it.replica.index), it]),
-  )
-  const lines = await new UnfinishedWork(view, instruments, sources, options).describe(topics)
+  const work = new UnfinishedWork(view, instruments, sources, options, 'clearRecords')
+  const lines = await work.describe(topics)
   if (lines.length > 0) return notYet(...lines.slice(0, SHOWN_LINES))
-  const grown = (some: readonly Source[]) => {
-    const found = some.find(({ replica, endOffset }) => replica.log.logEndOffset > endOffset)
-    return found && notYet(`a write to ${found.replica.topic} is under way`)
-  }
+  const gone = await goneLines(view, instruments.consumers, filledIn(chosen), options)
   // A handler may have handed its work on to a service that was looked at before it.
-  const handedOn = grown(all)
-  if (handedOn !== undefined) return handedOn
+  const handedOn = writeUnderWay(all)
+  if (handedOn !== undefined) return notYet(handedOn)
+  for (const line of gone.slice(0, SHOWN_LINES)) warn(`clearRecords removes records, but ${line}`)
   const outcome = await orKafkaError(Promise.all(chosen.map(removeRecords)))
   if (outcome instanceof KafkaError) return notYet(`a replica has kept them: ${outcome.message}`)
   const moved = await orKafkaError(moveOffsets(view, instruments.consumers, chosen, options))
   if (moved instanceof KafkaError) return notYet(`a group keeps its offsets: ${moved.message}`)
-  const late = grown(chosen)
-  if (late !== undefined) return late
+  const late = writeUnderWay(chosen)
+  if (late !== undefined) return notYet(late)
   instruments.lateOutput.noteCleared(topics)
   instruments.consumers.noteCleared(isMeant, (topic) => topics.has(topic))
   return true
@@ -78,7 +76,18 @@ export function filledTopics(view: ClusterView, { topics, keep }: ClearRecordsOp
   })
 }
 
-function leadersIn(view: ClusterView, isMeant: TopicFilter): Source[] | NotYet {
+/** Returns the partitions that have records, by their names. */
+export function filledIn(sources: readonly Source[]): Map<string, Source> {
+  const filled = sources.filter(({ replica, endOffset }) => replica.log.logStartOffset < endOffset)
+  return new Map(filled.map((it) => [partitionName(it.replica.topic, it.replica.index), it]))
+}
+
+export function writeUnderWay(sources: readonly Source[]): string | undefined {
+  const found = sources.find(({ replica, endOffset }) => replica.log.logEndOffset > endOffset)
+  return found && `a write to ${found.replica.topic} is under way`
+}
+
+export function leadersIn(view: ClusterView, isMeant: TopicFilter): Source[] | NotYet {
   const { config } = view.newest
   const leaders: Source[] = []
   for (const topic of view.image.topicsByName.values()) {

@@ -20,13 +20,19 @@ import { tagged, untagged } from './tagged-json.ts'
 import { type TestWorker, TestWorkers } from './test-workers.ts'
 
 const MAX_FAULTS = 10_000
-/** What release 0.5.0 lacks. It would ignore the options `topics`, `ignore` and `waitForFetch`. */
-const FEATURES: { readonly knowsWorkers?: true } = { knowsWorkers: true }
+const FEATURES: Features = { knowsWorkers: true, knowsIdle: true }
 
 /** The rules that callers have added to each broker, by ids that no reset repeats. */
 const addedFaults = new WeakMap<EmbeddedKafka, Map<number, ActiveFault>>()
 let lastFaultId = 0
 const testWorkers = new WeakMap<EmbeddedKafka, TestWorkers>()
+
+export interface Features {
+  /** Release 0.5.0 lacks this, and would ignore the options `topics`, `ignore` and `waitForFetch`. */
+  readonly knowsWorkers?: true
+  /** Release 0.6.0 lacks `probes.idle`. */
+  readonly knowsIdle?: true
+}
 
 export type Calls = ReturnType<typeof callsOf>
 export type Answer = { readonly result: unknown } | { readonly error: SentError }
@@ -79,6 +85,8 @@ function callsOf(kafka: EmbeddedKafka) {
       orComplaint(await probes.caughtUp(...given)),
     'probes.consumer': async (...given: Parameters<Probes['consumer']>) =>
       orComplaint(await probes.consumer(...given)),
+    'probes.idle': async (...given: Parameters<Probes['idle']>) =>
+      orComplaint(await probes.idle(...given)),
     'probes.clear': async (...given: Parameters<Probes['clear']>) =>
       orComplaint(await probes.clear(...given)),
     'clock.now': clock.now,

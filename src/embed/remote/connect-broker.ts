@@ -2,6 +2,7 @@ import { once } from '../../base/once.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import { environmentVariables } from '../../env/node/variables.ts'
+import { warn } from '../../env/node/warning.ts'
 import { PauseAwareClock } from '../../env/pause-aware-clock.ts'
 import { NotYet } from '../../env/until.ts'
 import type * as Api from '../contract.ts'
@@ -11,6 +12,7 @@ import { DecodedRecord } from '../records/stored-record.ts'
 import { ACTIVE_FAULT, CLOCK, CONTROLS, checkingCalls, FAULTS, RECORDER } from '../signatures.ts'
 import { type Probes, Waits } from '../waits.ts'
 import { AdminClient } from './admin-client.ts'
+import type { Features } from './calls.ts'
 import { OwnWorker } from './own-worker.ts'
 
 type Connected = Api.RemoteBroker & Api.TestIsolation
@@ -34,7 +36,7 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
   // A broker that listens on all interfaces is reached where its admin port is.
   const { hostname } = new URL(adminUrl)
   const brokers = described.brokers.map((it) => it.replace(/^(0\.0\.0\.0|\[::\]|)(?=:)/, hostname))
-  const probes = probesOf(admin, worker, described.knowsWorkers)
+  const probes = probesOf(admin, worker, described)
   const waits = new Waits(new PauseAwareClock(new NodeClock()), probes)
   const close = once(async () => {
     // A shared broker may have ended first, and then has no workers to tell apart.
@@ -52,7 +54,7 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
     recorder: checkingCalls(recorderOf(admin), RECORDER),
     createTopics: (topics) => admin.call('createTopics', topics),
     async reset(how?: Api.ResetOptions) {
-      await worker?.requireAlone('reset')
+      if (worker) await keptAlive(worker.requireAlone('reset'))
       await admin.call('reset', how)
     },
     waitForRecords: (...given) => keptAlive(waits.forRecords(...given)),
@@ -70,7 +72,7 @@ function recordsOf(
   admin: AdminClient,
   waits: Waits,
   worker: OwnWorker | undefined,
-): Pick<Connected, 'clearRecords' | 'produce' | 'records' | 'get' | 'history'> {
+): Pick<Connected, 'clearRecords' | 'waitForIdle' | 'produce' | 'records' | 'get' | 'history'> {
   const keyOf = (key: unknown, options?: Api.GetOptions) =>
     options?.keySchema ? key : bytesOf(key)
   // Records are stored in the order of the calls, even if the test does not await them.
@@ -85,6 +87,7 @@ function recordsOf(
       return producing
     },
     clearRecords: (options) => keptAlive(produced.then(() => waits.clearRecords(options))),
+    waitForIdle: (options) => keptAlive(produced.then(() => waits.forIdle(options))),
     records: async (...given) => (await admin.call('records', ...given)).map(DecodedRecord.ofSent),
     async get(topic, key, options) {
       const record = await admin.call('get', topic, keyOf(key, options), options)
@@ -95,10 +98,10 @@ function recordsOf(
   }
 }
 
-function probesOf(admin: AdminClient, worker: OwnWorker | undefined, isNew = false): Probes {
+function probesOf(admin: AdminClient, worker: OwnWorker | undefined, features: Features): Probes {
   const requireNew = (options: object | undefined, ...names: string[]) => {
     const name = names.find((it) => Object(options)[it] !== undefined)
-    if (name && !isNew)
+    if (name && !features.knowsWorkers)
       throw new TypeError(`the option ${name} needs a broker of Ottla 0.6 or later`)
   }
   const orNotYet = <Value>(found: Value | string) =>
@@ -113,6 +116,11 @@ function probesOf(admin: AdminClient, worker: OwnWorker | undefined, isNew = fal
     async consumer(topic, partition, options) {
       requireNew(options, 'ignore', 'waitForFetch')
       return orNotYet(await admin.call('probes.consumer', topic, partition, options))
+    },
+    async idle(options) {
+      if (features.knowsIdle) return orNotYet(await admin.call('probes.idle', options))
+      warn('waitForIdle has only waited for quietMs, since the broker is older than Ottla 0.7')
+      return true
     },
     async clear(options) {
       requireNew(options, 'topics')

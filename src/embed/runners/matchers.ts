@@ -1,7 +1,21 @@
-import type { BrokerControls, StoredRecord, WaitForRecordsOptions, WaitOptions } from 'ottla'
+import type {
+  BrokerControls,
+  StoredRecord,
+  TestIsolation,
+  WaitForIdleOptions,
+  WaitForRecordsOptions,
+  WaitOptions,
+} from 'ottla'
+import { warn } from '../../env/node/warning.ts'
 import { ANYTHING, objectOf, required, TEXT } from '../checked-options.ts'
-import { COMMITS_LATER, recordLine } from '../failure-text.ts'
-import { CAUGHT_UP, checkedArguments, WAIT_FOR_RECORDS } from '../signatures.ts'
+import { COMMITS_LATER, OPEN_TRANSACTION, recordLine } from '../failure-text.ts'
+import {
+  CAUGHT_UP,
+  checkedArguments,
+  READ,
+  WAIT_FOR_IDLE,
+  WAIT_FOR_RECORDS,
+} from '../signatures.ts'
 import type { Equals } from './differences.ts'
 import { requireComparable } from './expected-fields.ts'
 import type { ExpectedRecord } from './expected-record.ts'
@@ -18,11 +32,14 @@ export interface BrokerMatchers {
   /**
    * Passes if the topic contains such a committed record, or receives one within `timeoutMs`
    * (default: 4 s). The failure message shows the last records, and how the nearest one differs.
+   *
+   * With `not`, it awaits `waitForIdle`, and takes its options. `timeoutMs` then says how long it
+   * looks at least, and with 0 it looks only once.
    */
   toReceiveRecord(
     topic: string,
     expected?: ExpectedRecord,
-    options?: Omit<WaitForRecordsOptions, 'where'>,
+    options?: Omit<WaitForRecordsOptions, 'where'> & WaitForIdleOptions,
   ): Promise<void>
   /**
    * Passes if the group has committed the end of its topics, or does so within `timeoutMs`. The
@@ -62,13 +79,14 @@ const TIMEOUT_MS = 4_000
 const COMMIT_TIMEOUT_MS = 12_000
 const NAME = required(TEXT)
 const RECEIVING = { topic: NAME, expected: ANYTHING, options: objectOf(WAIT_FOR_RECORDS) }
+const NOT_RECEIVING = { ...RECEIVING, options: objectOf({ ...WAIT_FOR_RECORDS, ...WAIT_FOR_IDLE }) }
 const CATCHING_UP = { groupId: NAME, options: objectOf(CAUGHT_UP) }
 
 /** Each matcher takes what `BrokerMatchers` declares, after the broker. */
 type Implementations = {
   [Name in keyof BrokerMatchers]: (
     this: MatcherContext,
-    broker: BrokerControls,
+    broker: BrokerControls & TestIsolation,
     ...parameters: Parameters<BrokerMatchers[Name]>
   ) => Promise<Verdict>
 }
@@ -76,23 +94,33 @@ type Implementations = {
 const implementations: Implementations = {
   async toReceiveRecord(broker, ...given) {
     requireKafka('toReceiveRecord', broker)
-    const [topic, expected = {}, options] = checkedArguments('toReceiveRecord', RECEIVING, given)
+    const takes = this.isNot ? NOT_RECEIVING : RECEIVING
+    const [topic, expected = {}, options = {}] = checkedArguments('toReceiveRecord', takes, given)
     requireComparable(expected)
     const equals: Equals = (actual, wanted) => this.equals(actual, wanted)
     const where = (record: StoredRecord) =>
       compareRecord(equals, record, expected).differences.length === 0
-    const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, count = 1, ...reading } = options ?? {}
+    const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, count = 1, ...others } = options
+    const reading = optionsIn(others, READ)
     const check = async (): Promise<Verdict> => {
       const waiting = broker.waitForRecords(topic, { timeoutMs, count, where, ...reading })
-      const verdict = await verdictOf(waiting, this.isNot)
+      const watching = verdictOf(waiting, this.isNot)
+      const idle = async () => {
+        // What is found at once needs no wait. A longer look runs beside the wait.
+        if (!this.isNot || options.timeoutMs === 0) return
+        if (timeoutMs === 0 && (await watching).pass) return
+        await awaitIdle(broker, optionsIn(others, WAIT_FOR_IDLE), timeoutMs)
+      }
+      const ending = Promise.allSettled([idle()])
+      const verdict = await watching
       if (this.isNot) {
+        const [ended] = verdict.pass ? [] : await ending
         // This throws if the topic is missing or unreadable, where `not` would prove nothing.
         await broker.records(topic, { ...reading, limit: 0 })
         const found = await broker.waitForRecords(topic, { count: 0, where, ...reading })
-        return {
-          pass: verdict.pass || found.length >= count,
-          message: () => foundText(topic, found),
-        }
+        const pass = verdict.pass || found.length >= count
+        if (!pass && ended?.status === 'rejected') throw ended.reason
+        return { pass, message: () => foundText(topic, found) }
       }
       if (verdict.pass) return verdict
       // An error here is ignored, since the verdict's message already gives its cause.
@@ -128,10 +156,10 @@ const implementations: Implementations = {
 }
 
 /**
- * For Jest: `expect.extend(matchers)`; `ottla/vitest` does that itself. With `not`, they look once,
- * or for as long as `timeoutMs` says. If you import `expect` from `@jest/globals`, declare the
- * types too: `declare module 'expect' { interface Matchers<R extends void | Promise<void>, T =
- * unknown> extends BrokerMatchers {} }`.
+ * For Jest: `expect.extend(matchers)`; `ottla/vitest` does that itself. With `not`, `toHaveCaughtUp`
+ * looks once, or for as long as `timeoutMs` says. If you import `expect` from `@jest/globals`,
+ * declare the types too: `declare module 'expect' { interface Matchers<R extends void |
+ * Promise<void>, T = unknown> extends BrokerMatchers {} }`.
  */
 export const matchers = implementations as Record<
   keyof BrokerMatchers,
@@ -164,6 +192,24 @@ async function verdictOf(waiting: Promise<unknown>, isNot = false): Promise<Verd
     const reason = error instanceof Error ? error.message : String(error)
     return { pass: false, message: () => reason }
   }
+}
+
+function optionsIn<Given extends object, Kinds extends object>(given: Given, kinds: Kinds) {
+  const entries = Object.entries(given).filter(([name]) => name in kinds)
+  // The cast is safe, since only these names are left.
+  return Object.fromEntries(entries) as Pick<Given, keyof Given & keyof Kinds>
+}
+
+/** A test may hold a transaction open, to show that nobody gets its records. That only warns. */
+async function awaitIdle(broker: TestIsolation, options: WaitForIdleOptions, leastMs: number) {
+  const first = await verdictOf(broker.waitForIdle({ ...options, timeoutMs: TIMEOUT_MS }), true)
+  if (first.pass) return
+  const [, ...reasons] = first.message().split('\n')
+  if (reasons.every((line) => line.startsWith(OPEN_TRANSACTION))) {
+    return warn(`not.toReceiveRecord has stopped waiting, although ${reasons.join(', and ')}`)
+  }
+  const timeoutMs = Math.max(COMMIT_TIMEOUT_MS, leastMs) - TIMEOUT_MS
+  await broker.waitForIdle({ ...options, timeoutMs })
 }
 
 function foundText(topic: string, [first]: readonly StoredRecord[]): string {

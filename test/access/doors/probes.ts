@@ -31,6 +31,7 @@ const OF_BROKER: HttpRow[] = [
     { served: 404 },
   ],
   ['DELETE /records', 'cluster', { keep: ['none'] }, { served: 404 }],
+  ['POST /idle/wait', 'cluster', { topics: ['none'], quietMs: 0 }, { served: 404 }],
   ['POST /groups/:name/wait', 'cluster', { state: 'Dead' }],
   ['POST /groups/:name/caught-up', 'cluster', { timeoutMs: 1 }, { served: 409 }],
   [

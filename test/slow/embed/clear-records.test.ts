@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { connectBroker, startBroker, startCluster } from '../../../src/embed/index.ts'
 import { OPEN_ADMIN_PORT } from '../../../src/embed/open-admin-port.ts'
 import { connected } from '../../connected.ts'
 import { HostileClient } from '../../hostile/hostile-client.ts'
-import { billing, clientOf, PATIENT, started } from '../../unit/embed/billing.ts'
+import { billing, clientOf, PATIENT, started, warnings } from '../../unit/embed/billing.ts'
 
 const BRIEFLY = { timeoutMs: 300 }
 const STATE = { name: 'state', configs: { 'cleanup.policy': 'compact', 'ottla.key.index': true } }
@@ -49,12 +49,6 @@ async function fetcher(broker, version = 11) {
     const request = { maxWaitMs, minBytes: 1, topics: [{ partitions, ...named }] }
     return Promise.allSettled([client.send('Fetch', version, request)])
   }
-}
-
-function warnings() {
-  const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-  onTestFinished(() => warned.mockRestore())
-  return () => warned.mock.calls.filter(([, name]) => name === 'OttlaWarning').join()
 }
 
 describe.each([
@@ -135,7 +129,6 @@ describe('clearRecords', () => {
     await fetchAt(1, 0)
     await expect(broker.clearRecords(BRIEFLY)).rejects.toThrow('has stopped fetching')
     void fetchAt(1)
-    await expect(broker.clearRecords({ quietMs: 60_000, ...BRIEFLY })).rejects.toThrow('quiet')
     await broker.clearRecords(PATIENT)
   })
 
@@ -144,10 +137,10 @@ describe('clearRecords', () => {
     const fetchAt = await fetcher(broker)
     await broker.produce('orders', ['tea'])
     await fetchAt(0)
-    await expect(broker.clearRecords({ timeoutMs: 3_000 })).rejects.toThrow('has not finished')
+    const clearing = broker.clearRecords({ quietMs: 5_000, timeoutMs: 0 }).catch(String)
+    await expect(broker.clearRecords({ timeoutMs: 1_000 })).rejects.toThrow('has not finished')
     void fetchAt(1)
-    await broker.waitForConsumer('orders', PATIENT)
-    await expect(broker.clearRecords({ quietMs: 3_000, timeoutMs: 0 })).rejects.toThrow('quiet')
+    expect(await clearing).toContain('quiet')
   })
 
   it('does without commits, or without a paused group, if it is told to', async () => {
@@ -243,6 +236,15 @@ it('produce stores during a rebalance, if it is told to', async () => {
 })
 
 describe('reset warns', () => {
+  it('of a running consumer on a cluster', async () => {
+    const [cluster, warned] = [await started({}, startCluster), warnings()]
+    await cluster.reset({ declared: true })
+    expect(warned()).toBe('')
+    await billing(cluster)
+    await cluster.reset({ declared: true })
+    expect(warned()).toContain('reset has met group billing on a cluster')
+  })
+
   it('of a late write, and not of the writes of the next test', async () => {
     const [broker, warned] = [await started({ topics }), warnings()]
     const handler = await service(broker, 'billing', 'orders', 'invoices')

@@ -1,5 +1,5 @@
 import { Kafka, logLevel } from 'kafkajs'
-import { onTestFinished } from 'vitest'
+import { onTestFinished, vi } from 'vitest'
 import { startBroker } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
 
@@ -9,6 +9,13 @@ export async function started(options = {}, start = startBroker) {
   const broker = await start({ topics: ['orders'], ...options })
   onTestFinished(() => broker.close())
   return broker
+}
+
+/** Returns a function that returns the warnings of Ottla in this test so far. */
+export function warnings() {
+  const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => warned.mockRestore())
+  return () => warned.mock.calls.filter(([, name]) => name === 'OttlaWarning').join()
 }
 
 export function clientOf({ brokers }, options = {}) {

@@ -56,7 +56,7 @@ describe('toReceiveRecord', () => {
     { valueContaining: Buffer.from('Rome') },
     { headers: { to: 'shop' } },
   ])('does not find %j', async (expected) => {
-    await expect(broker).not.toReceiveRecord('orders', expected)
+    await expect(broker).not.toReceiveRecord('orders', expected, { quietMs: 0 })
     expect(await failure('orders', expected)).toContain('The only record, 0@0, differs:')
   })
 
@@ -82,11 +82,11 @@ describe('toReceiveRecord', () => {
 
   it('with not, watches for as long as it is told', async () => {
     await broker.createTopics(['late'])
-    await expect(broker).not.toReceiveRecord('late', {}, { timeoutMs: 1 })
+    await expect(broker).not.toReceiveRecord('late', {}, { timeoutMs: 1, quietMs: 0 })
     const watching = expect(broker).not.toReceiveRecord('late', {}, { timeoutMs: 30_000, count: 2 })
     const failing = expect(watching).rejects.toThrow('has such a record at 0@0')
     await broker.produce('late', ['a'])
-    await expect(broker).not.toReceiveRecord('late', {}, { count: 2 })
+    await expect(broker).not.toReceiveRecord('late', {}, { count: 2, quietMs: 0 })
     await broker.produce('late', ['b'])
     await failing
   })
@@ -140,9 +140,8 @@ describe('toReceiveRecord', () => {
     })
     await expect(broker).toReceiveRecord('typed', { key: 'ann', valueContaining: { n: 2 } })
     await expect(broker).toReceiveRecord('typed', { value: expect.stringContaining('tea') })
-    await expect(broker).not.toReceiveRecord('typed', {
-      value: expect.not.objectContaining({ n: 2 }),
-    })
+    const other = { value: expect.not.objectContaining({ n: 2 }) }
+    await expect(broker).not.toReceiveRecord('typed', other, { quietMs: 0 })
     expect(await failure('typed', { key: 'bob' })).toContain('0@0  "ann": {"sku":"tea","n":2}')
   })
 })
@@ -168,6 +167,7 @@ it('no matcher passes with not where it could not look', async () => {
   await expect(expect(closed).not.toHaveCaughtUp('g')).rejects.toThrow('the broker is closed')
   await expect(expect(closed).not.toReceiveRecord('orders')).rejects.toThrow('the broker is closed')
   const misspelt = 'there is no topic order; did you mean orders?'
-  await expect(expect(broker).not.toReceiveRecord('order')).rejects.toThrow(misspelt)
+  const looking = expect(broker).not.toReceiveRecord('order', {}, { quietMs: 0 })
+  await expect(looking).rejects.toThrow(misspelt)
   await expect(expect(broker).not.toHaveCaughtUp('g', { topic: 'order' })).rejects.toThrow(misspelt)
 })

@@ -37,6 +37,7 @@ const PRODUCED = { key: 'k', value: { id: 1 }, partition: 0 }
 const SCHEMA = { valueSchema: { schema: '"int"', type: 'AVRO' } }
 const RESET = { clock: true, faults: true, recorder: true, declared: true }
 const CLEAR = { keep: ['orders'], ignore: ['audit'], waitForCommits: true, quietMs: 0, ...WAIT }
+const IDLE = { topics: ['orders'], ignore: ['audit'], waitForCommits: false, quietMs: 0, ...WAIT }
 const WATCHED = { check: true, chaos: true, seed: 1 }
 /** Their content is the user's own. */
 const DATA = new Set(['key', 'value', 'configs', 'headers'])
@@ -99,7 +100,11 @@ const API = {
   ],
   TestIsolation: [
     () => broker,
-    { clearRecords: [CLEAR], waitForConsumer: ['orders', { partition: 0, ...WAIT }] },
+    {
+      clearRecords: [CLEAR],
+      waitForIdle: [IDLE],
+      waitForConsumer: ['orders', { partition: 0, ...WAIT }],
+    },
   ],
   Reports: [() => broker, { findings: [], neededAcls: [], chaos: [], explain: [] }],
   EmbeddedBroker: [() => broker, { snapshot: [], restore: () => [snapshot] }],
@@ -283,6 +288,7 @@ describe('the admin port', () => {
     'POST /brokers': { topics: TOPICS, anyReplicationFactor: true },
     'POST /reset': RESET,
     'DELETE /records': CLEAR,
+    'POST /idle/wait': IDLE,
     'POST /topics/:name/consumers/wait': { partition: 0, timeoutMs: 0 },
     'POST /topics': { topics: TOPICS },
     'POST /clock/advance': { duration: '1s' },

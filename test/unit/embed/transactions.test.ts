@@ -36,7 +36,7 @@ describe.each([startBroker, startCluster])('the waits and matchers of %o', (star
     expect(await broker.records('payments')).toHaveLength(6)
     await expect(texts({ count: 4, timeoutMs: 0 })).rejects.toThrow('open or aborted transactions')
     for (const value of ['aborted', 'aborted too', 'open']) {
-      await expect(broker).not.toReceiveRecord('payments', { value })
+      await expect(broker).not.toReceiveRecord('payments', { value }, { timeoutMs: 0 })
       await expect(broker).toReceiveRecord('payments', { value }, UNCOMMITTED)
     }
     const behind = expect(broker).not.toReceiveRecord('payments', { value: 'plain' })

@@ -1,0 +1,64 @@
+import { partitionName } from '../../base/partition-key.ts'
+import { unlessRefused } from '../../broker/group/unless-refused.ts'
+import { NotYet } from '../../env/until.ts'
+import type { ClusterView, Source } from '../cluster-view.ts'
+import type { WaitForIdleOptions } from '../contract.ts'
+import { shortLine } from '../failure-text.ts'
+import { committedOffsets, coordinatorOf } from '../groups.ts'
+import { RecordReader } from '../records/record-reader.ts'
+import { ignoreText } from './consumer-text.ts'
+import { isIgnored, type KnownConsumers, type KnownGroup } from './known-consumers.ts'
+
+/**
+ * Returns a line for each partition of which a group has got a record that it will not finish: its
+ * members have gone, or have come back and started behind that record.
+ */
+export async function goneLines(
+  view: ClusterView,
+  known: KnownConsumers,
+  sources: ReadonlyMap<string, Source>,
+  { ignore, waitForCommits }: WaitForIdleOptions,
+): Promise<string[]> {
+  const lines: string[] = []
+  for (const group of [...known.groups.values()]) {
+    const { groupId, members, startedAt } = group
+    const running = [...members].filter((it) => known.mayRun(it))
+    const left = [...group.delivered].flatMap(([name, got]) => {
+      const source = sources.get(name)
+      if (source === undefined || source.replica.topicId !== got.topicId) return []
+      if (isIgnored(groupId, ignore) || isIgnored(got.clientId, ignore)) return []
+      if (waitForCommits === false && got.position?.hasGotRecords === false) return []
+      const isRead = running.some(({ topics }) => topics.includes(source.replica.topic))
+      return isRead && (startedAt.get(name) ?? 0) <= got.firstOffset ? [] : { name, source, got }
+    })
+    if (left.length === 0) continue
+    const subject = `group ${shortLine(groupId)}`
+    const finished = await finishedOffsets(view, group)
+    if (finished === undefined) lines.push(`${subject} has no coordinator`)
+    for (const { name, source, got } of finished ? left : []) {
+      const { replica } = source
+      const offset = Math.max(finished?.get(name) ?? 0, got.firstOffset, replica.log.logStartOffset)
+      const endOffset = Math.min(got.endOffset, source.endOffset)
+      if (!(await new RecordReader(view).hasRecordFrom({ replica, endOffset }, offset))) continue
+      lines.push(
+        `a consumer of ${subject} has gone without finishing ${name}, at offset ${offset}. Its handler may have thrown. If the test means that, pass ${ignoreText(groupId)}.`,
+      )
+    }
+  }
+  return lines
+}
+
+/** Resolves to the committed offsets, or to the start offsets of a share group (KIP-932). */
+async function finishedOffsets(view: ClusterView, { groupId, type }: KnownGroup) {
+  const coordinator = await coordinatorOf(view, groupId)
+  if (coordinator instanceof NotYet) return undefined
+  if (type !== 'share' || coordinator === undefined) return committedOffsets(coordinator, groupId)
+  const topics = await unlessRefused(coordinator.shares.progress(groupId, undefined))
+  const offsets = topics?.flatMap(({ topicName, partitions }) =>
+    partitions.map(({ partition, progress }): [string, number] => [
+      partitionName(topicName, partition),
+      progress instanceof Error ? 0 : progress.startOffset,
+    ]),
+  )
+  return offsets && new Map(offsets)
+}

@@ -1,0 +1,119 @@
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { connectBroker, startCluster } from '../../../src/embed/index.ts'
+import { OPEN_ADMIN_PORT } from '../../../src/embed/open-admin-port.ts'
+import { matchers } from '../../../src/embed/runners/matchers.ts'
+import { connected } from '../../connected.ts'
+import { billing, clientOf, PATIENT, started, warnings } from '../../unit/embed/billing.ts'
+
+expect.extend(matchers)
+const topics = ['orders', 'invoices']
+const AT_ONCE = { quietMs: 0, timeoutMs: 0 }
+const SOON = { quietMs: 0, ...PATIENT }
+const GONE = 'a consumer of group billing has gone without finishing orders-0, at offset 0'
+
+async function remote() {
+  const { url, close } = await (await started({ topics }))[OPEN_ADMIN_PORT]()
+  onTestFinished(close)
+  return connectBroker({ adminUrl: url })
+}
+
+/** Gives an order to a consumer whose handler throws, and resolves when it has left its group. */
+async function crash(broker) {
+  const retry = { retries: 1, restartOnFailure: async () => false }
+  const consumer = await connected(clientOf(broker).consumer({ groupId: 'billing', retry }))
+  const crashed = new Promise((resolve) => consumer.on(consumer.events.CRASH, resolve))
+  await consumer.subscribe({ topic: 'orders' })
+  await consumer.run({ eachMessage: () => Promise.reject(new TypeError('no giver')) })
+  await broker.waitForConsumer('orders', PATIENT)
+  await broker.produce('orders', ['gift'])
+  await crashed
+}
+
+describe.each([
+  ['startBroker', () => started({ topics })],
+  ['startCluster', () => started({ topics }, startCluster)],
+  ['connectBroker', remote],
+])('waitForIdle of %s', (_, start) => {
+  it('names a group that has gone without finishing, and clearRecords warns of it', async () => {
+    const [broker, warned] = [await start(), warnings()]
+    await crash(broker)
+    await expect(broker.waitForIdle(AT_ONCE)).rejects.toThrow(GONE)
+    await broker.waitForIdle({ ignore: ['billing'], ...SOON })
+    await broker.waitForIdle({ topics: ['invoices'], ...SOON })
+    expect([await broker.records('orders'), warned()]).toEqual([[expect.anything()], ''])
+    await broker.clearRecords(PATIENT)
+    await expect.poll(warned).toContain(GONE)
+    await broker.waitForIdle(SOON)
+  })
+})
+
+describe('waitForIdle', () => {
+  it('fails for a record that a consumer skips when it comes back', async () => {
+    const broker = await started()
+    await crash(broker)
+    await billing(broker)
+    await broker.waitForConsumer('orders', PATIENT)
+    await expect(broker.waitForIdle(AT_ONCE)).rejects.toThrow(GONE)
+    await expect(broker.waitForIdle({ waitForCommits: false, ...AT_ONCE })).rejects.toThrow(GONE)
+  })
+
+  it('does not blame a group that stopped before the record, though another has its client id', async () => {
+    const [broker, warned] = [await started(), warnings()]
+    const [first] = [await billing(broker), await billing(broker, { groupId: 'audit' })]
+    await broker.produce('orders', ['tea'])
+    await broker.caughtUp('billing', PATIENT)
+    await first.consumer.disconnect()
+    await broker.produce('orders', ['gin'])
+    await broker.waitForIdle(SOON)
+    await broker.clearRecords(PATIENT)
+    expect(warned()).toBe('')
+  })
+
+  it('asks kafkajs for commits like any client, unless it is told not to', async () => {
+    const broker = await started()
+    const { consumer } = await billing(broker, { autoCommit: false })
+    await broker.produce('orders', ['tea'])
+    await broker.waitForIdle({ waitForCommits: false, ...SOON })
+    await expect.poll(() => broker.waitForIdle(AT_ONCE).catch(String)).toContain('not committed')
+    await consumer.disconnect()
+    await broker.waitForIdle({ waitForCommits: false, ...SOON })
+  })
+
+  it("counts each write during the quiet time, also the test's own", async () => {
+    const broker = await started({ topics })
+    const producer = await connected(clientOf(broker).producer())
+    const waiting = broker.waitForIdle({ quietMs: 3_000, timeoutMs: 0 }).catch(String)
+    await producer.send({ topic: 'invoices', messages: [{ value: 'late' }] })
+    await broker.produce('orders', ['tea'])
+    expect(await waiting).toMatch(/kafkajs still writes to invoices.*\nthe test still writes/)
+  })
+
+  it('warns once if nobody has got what the test has written', async () => {
+    const [broker, warned] = [await started(), warnings()]
+    await broker.produce('orders', ['tea'])
+    for (const _ of [1, 2]) await broker.waitForIdle(SOON)
+    expect(warned().match(/no consumer has got .* to orders/g)).toHaveLength(1)
+    await expect(broker.waitForIdle({ topics: ['order'], ...SOON })).rejects.toThrow('did you mean')
+  })
+})
+
+it('clearRecords obeys a given quietMs from the call on', async () => {
+  const broker = await started({ topics })
+  const producer = await connected(clientOf(broker).producer())
+  const clearing = broker.clearRecords({ keep: ['invoices'], quietMs: 3_000 })
+  await broker.waitForIdle({ quietMs: 300 })
+  void producer.send({ topic: 'invoices', messages: [{ value: 'late' }] })
+  await clearing
+  expect(await broker.records('invoices')).toHaveLength(1)
+})
+
+it('not.toReceiveRecord only warns of a transaction that stays open', async () => {
+  const [broker, warned] = [await started(), warnings()]
+  const producer = await connected(clientOf(broker).producer({ transactionalId: 'bank' }))
+  const transaction = await producer.transaction()
+  await transaction.send({ topic: 'orders', messages: [{ value: 'open' }] })
+  await expect(broker.waitForIdle(AT_ONCE)).rejects.toThrow('transaction of bank is open')
+  await expect(broker).not.toReceiveRecord('orders')
+  expect(warned()).toContain('although the transaction of bank is open')
+  await transaction.abort()
+})
