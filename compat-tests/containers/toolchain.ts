@@ -8,6 +8,7 @@ import {
   copyJars,
   installOnce,
   messageOf,
+  pythonWith,
   quietNpm,
   requireProgram,
   ToolchainMissing,
@@ -49,6 +50,13 @@ export function containerJars(): string {
   })
   return classPath
 }
+
+export const recipePython = () =>
+  pythonWith('containers-recipe', [
+    'kafka-python==3.0.12',
+    'pytest==8.4.2',
+    'testcontainers==4.15.0',
+  ])
 
 /**
  * Builds the container image with the tags of `containers/images.ts`. `OTTLA_IMAGE` names an

@@ -3,7 +3,12 @@ import { dockerCompose } from '../compose-config/toolchain.ts'
 import { kafkaConnectPy } from '../connect-api/toolchain.ts'
 import { image, olderImage } from '../containers/images.ts'
 import { javaOptions } from '../containers/manual.ts'
-import { containerImage, containerJars, containerModules } from '../containers/toolchain.ts'
+import {
+  containerImage,
+  containerJars,
+  containerModules,
+  recipePython,
+} from '../containers/toolchain.ts'
 import { eventHubsGo, eventHubsJava, eventHubsPython } from '../event-hubs/toolchain.ts'
 import { flinkClassPath } from '../flink/toolchain.ts'
 import { nodeSdks, pythonSdk } from '../iot-hub/toolchain.ts'
@@ -507,6 +512,20 @@ const whole: readonly Suite[] = [
       requireOttla()
       springRepository()
       return typescript('spring/spring.ts')
+    },
+  },
+  {
+    name: 'without-docker',
+    what: 'the recipes for Testcontainers in Java, Python and Go, under ottla run',
+    limitMs: minutes(12),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      containerJars()
+      recipePython()
+      goProgram('containers', 'containers/go')
+      return typescript('containers/without-docker.ts')
     },
   },
   {

@@ -1,8 +1,16 @@
 // Runs the guides as a table, on the packed package: each client in each situation, with shuffled
 // tests on a service that keeps running. The argument is `defaults` for the first column and the
 // examples for pytest and Go, `table` for the other columns, or `spark` for the row of Spark.
-import { doesNotMatch, match } from 'node:assert/strict'
-import { chmodSync, cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { doesNotMatch, match, ok } from 'node:assert/strict'
+import {
+  chmodSync,
+  cpSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pack } from '../../test/package/pack.ts'
@@ -34,8 +42,8 @@ function testRun(
   [program = '', ...words]: string[],
   passed: RegExp,
   cell: object = {},
+  folder = program === 'go' ? example('go-test') : join(top, 'pytest'),
 ) {
-  const folder = program === 'go' ? example('go-test') : join(top, 'pytest')
   const environment = { PATH: `${top}:${process.env['PATH']}`, CELL: JSON.stringify(cell) }
   return () =>
     check('groups', title, async () => {
@@ -60,6 +68,40 @@ const examples = [
     /= 1 passed(, \d+ warnings?)? in/,
   ),
 ]
+
+/** Returns a check that the guide's test for no record fails, once an example has got a bug. */
+function twin(bug: string, source: string, failure: RegExp, ...edits: [string, string][]) {
+  const isGo = source.endsWith('.go')
+  const folder = mkdtempSync(join(top, 'twin-'))
+  cpSync(example(isGo ? 'go-test' : 'pytest'), folder, { recursive: true })
+  let code = readFileSync(join(folder, source), 'utf8')
+  for (const [right, wrong] of edits) {
+    ok(code.includes(right), right)
+    code = code.replace(right, wrong)
+  }
+  writeFileSync(join(folder, source), code)
+  const words = isGo ? [...goTest, '-run=NotBilled'] : [...pytest, '-k', 'not_billed']
+  return testRun(`no record: ${source} fails with ${bug}`, words, failure, {}, folder)
+}
+
+const REJECTS = 'producer.send("rejected", record.value)'
+const LATER = '__import__("threading").Timer(0.3, producer.send, ["invoices", b"gift"]).start()'
+const SLEEPS: [string, string] = ['brokers =', '__import__("time").sleep(4)\nbrokers =']
+const BILLED = /E +AssertionError: assert \[\{.*= 1 failed/s
+const BILLS: [string, string] = ['"rejected"', '"invoices"']
+const TIME: [string, string] = ['"strings"', '"strings"; "time"']
+const HANDLES = 'if err := client.ProduceSync'
+const GO_LATER = `time.AfterFunc(3e8, func() { client.Produce(ctx, answerTo(record.Value), nil) })
+  continue; ${HANDLES}`
+const GOT = /FAIL: TestAnEmptyOrderIsNotBilled.*got \[\{/s
+examples.push(
+  twin('a send that is not awaited', 'billing.py', BILLED, [REJECTS, LATER]),
+  twin('a crash', 'billing.py', /no consumer fetches.*= 1 failed/s, [REJECTS, 'order["giver"]']),
+  twin('a slow start', 'billing.py', BILLED, BILLS, SLEEPS),
+  twin('a send that is not awaited', 'billing.go', GOT, BILLS, TIME, [HANDLES, GO_LATER]),
+  twin('a crash', 'billing.go', /group billing has gone/, [HANDLES, `return nil; ${HANDLES}`]),
+  twin('a slow start', 'billing.go', GOT, BILLS, TIME, ['seeds :=', 'time.Sleep(4e9); seeds :=']),
+)
 const cells = cellsOf(part).map((cell) => {
   const workers = cell.column === 'parallel workers' ? ['-n2'] : []
   // The wrong application must have failed in the test that is meant to find it.

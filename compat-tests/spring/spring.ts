@@ -1,5 +1,5 @@
-// Installs the Maven module from the packed package, and runs examples/spring on it as the guide
-// says: Spring Boot 4 with Maven, and 3 with Gradle. The tests in tests/ are added to the example.
+// Runs examples/spring on the Maven module of the packed package, as the guide says: Spring Boot 4
+// with Maven, and 3 with Gradle. The tests in tests/ are added to the example.
 // Those whose names end in Test pass together in one run.
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -52,7 +52,7 @@ const gradle = copyExample(join(inFolder.cwd, 'gradle'), 'build.gradle', GRADLE)
 const old = copyExample(join(inFolder.cwd, 'old'), 'build.gradle', OLD_GRADLE)
 const passed = (count: number) => new RegExp(`Tests run: ${count}, Failures: 0, Errors: 0.*0\\n`)
 const only = (test: string) => `mvn test -Dtest='${test}'`
-const TESTS = 20
+const TESTS = 21
 const SERVES = /ottla: Ottla serves the embedded Kafka/
 const REDELIVERY = 'ottla run --chaos-only redelivery --chaos-on billing --'
 
@@ -65,15 +65,8 @@ function assertAllServed(printed: string): void {
   doesNotMatch(printed, /starts? Apache Kafka|no client connected|no test got/)
 }
 
-await check('admin', 'the module is installed from a read-only package', async () => {
-  rmSync(join(repository.maven, 'ottla'), { recursive: true, force: true })
-  const folder = join(inFolder.cwd, 'node_modules/ottla')
-  const before = readdirSync(folder, { recursive: true })
-  const line = 'chmod -R a-w . && mvn -f deploy/maven install; chmod -R u+w .'
-  match(await ends(0, line, folder), /Installing .*ottla-test-1\.0\.jar/)
-  // Permissions do not stop root.
-  deepEqual(readdirSync(folder, { recursive: true }), before)
-})
+const uninstall = () => rmSync(join(repository.maven, 'ottla'), { recursive: true, force: true })
+uninstall()
 
 await check('admin', "the guide's Maven build gives each kind of test its broker", async () => {
   ok(examplePom.includes(guideBlock('Maven', 'xml').replaceAll('\n', '\n  ')))
@@ -81,6 +74,15 @@ await check('admin', "the guide's Maven build gives each kind of test its broker
   match(printed, passed(TESTS))
   match(printed, /2 Scenarios \(.*2 passed/)
   assertAllServed(printed)
+})
+
+await check('groups', "the guide's test for no record fails on each bug", async () => {
+  const test = readFileSync(join(maven, 'src/ottla/java/shop/GiftTest.java'), 'utf8')
+  ok(test.includes(guideBlock('Expect no record', 'java')))
+  const printed = await ends(1, `ottla run -- ${only('Twins*')}`, maven)
+  match(printed, /Tests run: 3, Failures: 2, Errors: 1/)
+  for (const value of ['unawaited', 'slow start']) match(printed, new RegExp(`"value":"${value}"`))
+  match(printed, /group wrong has gone without finishing orders/)
 })
 
 if (process.argv.includes('--part')) process.exit(0)
@@ -116,6 +118,7 @@ await check('admin', 'a plain dependency says once that a test runs on Kafka', a
 })
 
 await check('admin', "the guide's Gradle build gives each kind of test its broker", async () => {
+  uninstall()
   const printed = await ends(0, `${guideBlock('Gradle', 'sh')} --tests '*Test'`, gradle)
   equal(printed.match(/ PASSED$/gm)?.length, TESTS)
   assertAllServed(printed)
@@ -168,7 +171,7 @@ await check('admin', "an IDE's run configurations need only the guide's variable
   }
 })
 
-rmSync(join(repository.maven, 'ottla'), { recursive: true, force: true })
+uninstall()
 
 await check('admin', "the guide's builds work without the module", async () => {
   await ends(0, 'mvn package -DskipTests', maven)
@@ -178,9 +181,13 @@ await check('admin', "the guide's builds work without the module", async () => {
   match(await ends(0, 'gradle build test --tests BillingTest', gradle), /BillingTest .* PASSED/)
 })
 
-await check('admin', 'without the module, `ottla run` fails and says how to build it', async () => {
-  match(await ends(1, 'ottla run -- mvn test', maven), /run: mvn -f \S+deploy\/maven install/)
-  match(await ends(1, 'ottla run -- gradle test', gradle), /ottla:ottla-test:1\.0/)
+await check('admin', 'the module can be built from a read-only package', async () => {
+  const folder = join(inFolder.cwd, 'node_modules/ottla')
+  const before = readdirSync(folder, { recursive: true })
+  const line = 'chmod -R a-w . && mvn -f deploy/maven install; chmod -R u+w .'
+  match(await ends(0, line, folder), /Installing .*ottla-test-1\.0\.jar/)
+  // Permissions do not stop root.
+  deepEqual(readdirSync(folder, { recursive: true }), before)
 })
 
 await ends(0, 'gradle --stop', gradle)

@@ -10,11 +10,12 @@
     <maven.compiler.source>17</maven.compiler.source>
     <maven.compiler.target>17</maven.compiler.target>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <!-- The installed package may be read-only. -->
+    <ottla.build>${user.home}/.m2/ottla-test-build</ottla.build>
   </properties>
 
   <build>
-    <!-- The installed package may be read-only. -->
-    <directory>${user.home}/.m2/ottla-test-build</directory>
+    <directory>${ottla.build}</directory>
     <plugins>
       <!-- Another version of Ottla may have left its classes in that folder. -->
       <plugin>

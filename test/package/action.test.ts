@@ -31,7 +31,8 @@ async function repositoryIn(home: string): Promise<string> {
       const filter = (path) => !path.endsWith('.compile-cache')
       fs.cpSync(${JSON.stringify(join(root, 'dist'))}, 'dist', { recursive: true, filter })`,
   }
-  const empty = 'src/a protocol/a docs/a tsconfig.json .npmrc README.md CHANGELOG.md'.split(' ')
+  const empty =
+    'src/a protocol/a docs/a deploy/maven/a tsconfig.json .npmrc README.md CHANGELOG.md'.split(' ')
   for (const [path, text = ''] of [...Object.entries(files), ...empty.map((each) => [each])]) {
     mkdirSync(dirname(join(repository, path!)), { recursive: true })
     writeFileSync(join(repository, path!), text)

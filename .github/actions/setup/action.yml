@@ -5,7 +5,7 @@ inputs:
     description: Port on 127.0.0.1; 0 for any free port. A Compose file has its own.
     default: '9092'
   options:
-    description: Additional options for "ottla run", such as --nodes 3 --topic orders:3 --set num.partitions=2
+    description: Additional options for "ottla run", such as --nodes 3 --topic orders:3 --init 'test data/init.yaml'
     default: ''
 outputs:
   brokers:

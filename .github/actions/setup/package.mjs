@@ -16,7 +16,8 @@ import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const SOURCES = ['src', 'protocol', 'tsconfig.json', 'package-lock.json', '.npmrc']
-const INPUTS = [...SOURCES, 'scripts', 'package.json', 'docs', 'README.md', 'CHANGELOG.md']
+const MANUAL = ['docs', 'README.md', 'CHANGELOG.md']
+const INPUTS = [...SOURCES, ...MANUAL, 'scripts', 'package.json', 'deploy/maven']
 /** DuckDB and the package that it needs stay beside the build, for SQL. */
 const FOR_SQL = /^node_modules\/(@duckdb\/|detect-libc$)/
 

@@ -10,13 +10,19 @@ if [[ " $OPTIONS" =~ [[:space:]]--compose ]]; then
   flags=(--log-level info)
   [ "$PORT" = 9092 ] || echo "::warning::The port $PORT is not used, since the Compose file has the ports."
 fi
+if [[ $OPTIONS == *[\"\']* ]]; then
+  # xargs reads quotes as a shell does, but runs and expands nothing.
+  xargs printf '%s\0' <<<"$OPTIONS" >"$RUNNER_TEMP/ottla.options"
+  while IFS= read -r -d '' word; do flags+=("$word"); done <"$RUNNER_TEMP/ottla.options"
+else
+  # shellcheck disable=SC2206
+  flags+=($OPTIONS)
+fi
 pid=$RUNNER_TEMP/ottla.pid
 rm -f "$pid"
 inherited=$(node "$action/export.mjs")
 # "run", unlike "serve", leaves aside the KAFKA_… variables that the job has for its application.
-# OPTIONS contains several options, which must be split.
-# shellcheck disable=SC2086
-node "$root/dist/main.js" run --detach "${flags[@]}" $OPTIONS \
+node "$root/dist/main.js" run --detach "${flags[@]}" \
   -- node "$action/export.mjs" "$inherited" "$pid" | tee "$RUNNER_TEMP/ottla.start"
 log=$(sed -n 's/.*; its log is //p' "$RUNNER_TEMP/ottla.start")
 ln -sf "$log" "$RUNNER_TEMP/ottla.log"

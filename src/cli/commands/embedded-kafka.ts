@@ -1,11 +1,12 @@
 // Tells `ottla run` what a JVM project does with Spring's embedded Kafka. The Maven module in
 // deploy/maven moves that broker to Ottla, and needs the admin port.
-import { type Dirent, existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
+import { type Dirent, existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { isLoopback } from '../../base/loopback.ts'
 import type { Variables } from '../../config/environment.ts'
 import type { StartFlags } from '../options.ts'
 import type { Program } from '../parse-serve.ts'
+import { installCommand, installModule, textOf, withoutComments } from './maven-module.ts'
 
 const BUILD_NAMES = ['pom.xml', 'build.gradle', 'build.gradle.kts']
 const ROOT_NAMES = [...BUILD_NAMES, 'settings.gradle', 'settings.gradle.kts']
@@ -26,8 +27,10 @@ const ANNOTATION = /@(?:org\.springframework\.kafka\.test\.context\.)?EmbeddedKa
 /** JHipster generates an annotation of the same name, which starts a container. */
 const NAMESAKE = /\.config\.EmbeddedKafka\b/
 /** The ways to start Spring's broker that the module cannot replace. */
-const OWN_START =
-  /\bEmbeddedKafka(?:KraftBroker|ZKBroker|Broker|Rule)(?=\()|^spring\.kafka\.global\.embedded\.enabled(?= ?= ?true)/m
+const OWN_START = /\bEmbeddedKafka(?:KraftBroker|ZKBroker|Broker|Rule)(?=\()/
+/** As a property, an element of pom.xml, an option of Java or a `systemProperty` of Gradle. */
+const GLOBAL_BROKER =
+  /(?<!# ?)spring\.kafka\.global\.embedded\.enabled(?=(?:<\/name>\s{0,80}<value)?[\s"'=:>,\]]{1,80}true)/
 
 interface Outcome {
   readonly hasAdminPort: boolean
@@ -43,12 +46,14 @@ interface BuildFile {
 /** The Maven or Gradle project in the current folder, or in one that the build tool is given. */
 export class JvmProject {
   readonly isBuiltByProgram: boolean
+  readonly #args: readonly string[]
   readonly #roots: readonly string[]
   readonly #builds: readonly BuildFile[]
   readonly #withModule: readonly BuildFile[]
 
   constructor({ file, args }: Program) {
     this.isBuiltByProgram = BUILD_TOOL.test(basename(file))
+    this.#args = args
     const named = this.isBuiltByProgram ? [file, ...args] : []
     const paths = named.map((word) => resolve(word.replace(/^--(file|project-dir)=/, '')))
     const folders = paths.flatMap((path) => (existsSync(path) ? [path, dirname(path)] : []))
@@ -64,19 +69,30 @@ export class JvmProject {
     return this.#withModule.length > 0
   }
 
+  /** Installs the module for a build that names it, or may inherit it. Returns warnings. */
+  provideModule(hasAdminPort: boolean, variables: Variables): string[] {
+    if (!this.hasModule && !(hasAdminPort && this.isBuiltByProgram)) return []
+    const above = this.#roots.flatMap(buildFilesAbove).map((path) => dirname(path))
+    return installModule(this.#args, variables, [...above, ...this.#roots])
+  }
+
   /** Returns warnings about tests that start Apache Kafka, each with its remedy. */
   embeddedKafkaNotes(outcome: Outcome): string[] {
     const isOfTests = (path: string) => !path.endsWith(`${sep}src${sep}main`)
     let wantsBroker = false
     let annotated: string | undefined
     let ownStart: string | undefined
+    const noteOwnStart = (path: string, text: string) => {
+      const start = (OWN_START.exec(text) ?? GLOBAL_BROKER.exec(text))?.[0]
+      if (start !== undefined) ownStart ??= `${start} in ${relative('', path)}`
+    }
+    for (const { path, text } of this.#builds) noteOwnStart(path, text)
     for (const path of filesBelow(this.#roots, TEST_FILE, isOfTests)) {
       const text = withoutComments(textOf(path))
       const isAnnotated = ANNOTATION.test(text) && !NAMESAKE.test(text)
       wantsBroker ||= isAnnotated || IMPORT.test(text)
       if (isAnnotated && !this.#givesModuleTo(path)) annotated ??= relative('', path)
-      const start = OWN_START.exec(text)?.[0]
-      if (start !== undefined) ownStart ??= `${start} in ${relative('', path)}`
+      noteOwnStart(path, text)
     }
     const notes = ownStart === undefined ? [] : ownStartNotes(ownStart)
     if (outcome.hasAddedBroker) {
@@ -121,19 +137,11 @@ export function withAdminPort(
   return isPrivate ? { ...flags, adminPort: 0 } : flags
 }
 
-function installCommand(): string {
-  // The program is dist/main.js, or the entry in scripts/entries that loads it.
-  const folder = dirname(realpathSync(process.argv[1] ?? '.'))
-  const module = join(folder, basename(folder) === 'dist' ? '..' : '../..', 'deploy/maven')
-  return `mvn -f ${module} install`
-}
-
 function annotationNotes(file: string): string[] {
   return [
     `warning: @EmbeddedKafka in ${file} starts Apache Kafka, not Ottla`,
     '  The application may still follow KAFKA_BOOTSTRAP_SERVERS, and miss the records of the test.',
-    `  To move both to Ottla, run: ${installCommand()}`,
-    '  Then add the test dependency ottla:ottla-test:1.0, as the guide "Spring and JUnit" shows.',
+    '  To move both to Ottla, add the test dependency ottla:ottla-test:1.0: ottla help spring',
     '  If the build inherits that dependency, run it with --admin-port 0.',
   ]
 }
@@ -152,7 +160,7 @@ function noBrokerNotes({ hasAdminPort, hasPassed }: Outcome): string[] {
   }
   return [
     warning,
-    `  If the build cannot find it, run: ${installCommand()}`,
+    `  If the build cannot find it, run this with the build's settings: ${installCommand()}`,
     '  It needs Java 17, and for @EmbeddedKafka spring-kafka 3.1 (Spring Boot 3.2) or later.',
   ]
 }
@@ -188,27 +196,11 @@ function filesBelow(roots: readonly string[], name: RegExp, enters: (path: strin
   return files
 }
 
-/** Removes the comments of XML, and the lines that are comments in Java or Gradle. */
-function withoutComments(text: string): string {
-  const [start = '', ...commented] = text.split('<!--')
-  const rest = commented.map((part) => part.slice(part.indexOf('-->') + 1))
-  const lines = [start, ...rest].join('').split('\n')
-  return lines.filter((line) => !/^(\/\/|\/?\*)/.test(line.trimStart())).join('\n')
-}
-
 /** A folder that cannot be read, such as the volume of a container, counts as empty. */
 function entriesOf(folder: string): Dirent[] {
   try {
     return readdirSync(folder, { withFileTypes: true })
   } catch {
     return []
-  }
-}
-
-function textOf(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return ''
   }
 }

@@ -59,6 +59,7 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
       'the program does not get your OTTLA_ADMIN_URL; --admin-port 0 gives it that of this broker',
     )
   }
+  project.provideModule(first.adminUrl !== undefined, variables).forEach(note)
   const ids = first.nodes.map(({ id }) => id)
   if (flags.readyLines !== undefined) process.stdout.write(readyLinesOf(flags, ids))
   const failure = clusters.failed.then(() => ({ code: 1, hasRun: false }))

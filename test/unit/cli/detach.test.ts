@@ -102,13 +102,15 @@ describe('ottla stop', { timeout: TIMEOUT_MS }, () => {
 
 describe('the GitHub action', { timeout: TIMEOUT_MS }, () => {
   const script = fileURLToPath(new URL('../../../.github/actions/setup/start.sh', import.meta.url))
+  const INIT = 'topics: [orders]'
   const COMPOSE = 'services: { kafka: { image: apache/kafka, ports: [9092] } }'
 
   it.each([
     ['--port 0 --init init.yaml', []],
+    [`--port "0" --init='my $(init).yaml'`, []],
     ['--compose compose.yaml --init init.yaml', ['OTTLA_CLUSTER_CONTROL']],
   ])("takes %s in the job's folder, and exports all variables", async (options, more) => {
-    const files = { 'init.yaml': 'topics: [orders]', 'compose.yaml': COMPOSE }
+    const files = { 'init.yaml': INIT, 'my $(init).yaml': INIT, 'compose.yaml': COMPOSE }
     const { path, ottla } = project(files)
     const variables = {
       PORT: '9092',

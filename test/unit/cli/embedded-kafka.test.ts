@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -16,6 +16,10 @@ const SERVED = `${BUILD}"${process.execPath}" -e "fetch('$OTTLA_ADMIN_URL/v1/tes
   method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' })"\n`
 const FAILING = '#!/bin/sh\nexit 1\n'
 
+/** The folder of the last project, which is also the home of its Java. */
+let home = ''
+const JAR = 'ottla/ottla-test/1.0/ottla-test-1.0.jar'
+
 async function run(files: Record<string, string>, line = '-- ./mvnw test', folder = '.') {
   const root = mkdtempSync(join(tmpdir(), 'ottla-jvm-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
@@ -23,10 +27,13 @@ async function run(files: Record<string, string>, line = '-- ./mvnw test', folde
     mkdirSync(dirname(join(root, name)), { recursive: true })
     writeFileSync(join(root, name), text, { mode: 0o755 })
   }
-  const child = new OttlaProcess(['run', ...line.split(' ')], join(root, folder), {})
+  const child = new OttlaProcess(['run', ...line.split(' ')], join(root, folder), {
+    MAVEN_OPTS: `-Duser.home="${root}"`,
+  })
   onTestFinished(() => void child.process.kill())
   const { code, stdout, stderr } = await child.end()
   expect(code, stderr).toBe(files['mvnw'] === FAILING ? 1 : 0)
+  home = root
   return { stderr, hasAdminPort: stdout.includes('admin=http://127.0.0.1:') }
 }
 
@@ -35,7 +42,8 @@ describe('a project without the Maven module', () => {
     const pom = `<project><!-- ${DEPENDENCY} --></project>`
     const { stderr, hasAdminPort } = await run({ 'pom.xml': pom, [TEST]: ANNOTATED })
     expect(stderr).toContain(`warning: @EmbeddedKafka in ${TEST} starts Apache Kafka`)
-    expect(existsSync(`${/mvn -f (.*) install/.exec(stderr)?.[1]}/pom.xml`)).toBe(true)
+    expect(stderr).toContain('ottla help spring')
+    expect(existsSync(join(home, '.m2'))).toBe(false)
     expect(stderr).not.toContain('no client')
     expect(hasAdminPort).toBe(false)
   })
@@ -62,7 +70,41 @@ describe('a project without the Maven module', () => {
   })
 })
 
+it.each([
+  ['pom.xml', '<KEY>true</KEY>', true],
+  ['pom.xml', '<configurationParameters>\n  KEY = true', true],
+  ['pom.xml', '<name>KEY</name>\n  <value>true</value>', true],
+  ['build.gradle', 'systemProperty("KEY", "true")', true],
+  ['src/test/resources/junit-platform.properties', 'KEY=true', true],
+  ['src/test/resources/junit-platform.properties', '# KEY=true', false],
+  ['pom.xml', '<KEY>false</KEY><!-- <KEY>true</KEY> -->', false],
+])("Spring's global broker is looked for in %s: %s", async (name, text, isOn) => {
+  const key = 'spring.kafka.global.embedded.enabled'
+  const { stderr } = await run({ 'pom.xml': POM, [name]: text.replaceAll('KEY', key) })
+  expect(stderr.includes(`${key} in ${name} starts Apache Kafka`)).toBe(isOn)
+})
+
 describe('a project with the Maven module', () => {
+  const settings = (path: string) =>
+    `<!-- <localRepository>no</localRepository> --><localRepository>${path}</localRepository>`
+
+  it.each([
+    ['.m2/repository', { [`.m2/repository/${JAR}`]: 'of an older release' }, ''],
+    ['own', { '.m2/settings.xml': settings(`$\{user.home}/own`) }, ''],
+    ['ci', { 'ci.xml': settings('ci') }, ' -s ci.xml'],
+    ['near', { '.mvn/maven.config': '-Dmaven.repo.local=near\r\n' }, ''],
+    ['given', { '.m2/settings.xml': settings('own') }, ' -Dmaven.repo.local=given'],
+  ])('gets the jar of this release in %s', async (repository, files, options) => {
+    await run({ 'pom.xml': WITH_MODULE, ...files }, `-- ./mvnw${options}`)
+    const jar = readFileSync(join(built, '../../deploy/maven/ottla-test.jar'))
+    expect(readFileSync(join(home, repository, JAR)).equals(jar)).toBe(true)
+  })
+
+  it('still runs if its repository cannot be written, and is told so', async () => {
+    const { stderr } = await run({ 'pom.xml': WITH_MODULE, '.m2': 'a file' })
+    expect(stderr).toContain('warning: ottla-test cannot be copied to')
+  })
+
   it.each([
     { 'pom.xml': WITH_MODULE },
     { 'build.gradle.kts': 'testImplementation("ottla:ottla-test:1.0")' },

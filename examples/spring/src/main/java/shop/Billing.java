@@ -21,6 +21,7 @@ public class Billing {
   void bill(ConsumerRecord<String, String> order) {
     // Kafka may deliver an order twice, so its price is stored by its id and not added to a sum.
     prices.put(order.key(), Integer.parseInt(order.value()));
+    if (order.value().equals("0")) return; // A gift gets no invoice.
     kafka.send("invoices", order.key(), "Please pay " + order.value()).join();
   }
 

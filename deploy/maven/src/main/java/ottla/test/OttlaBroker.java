@@ -34,7 +34,24 @@ public final class OttlaBroker implements AutoCloseable {
   /** Waits until the group has no lag. Throws IllegalStateException if that takes too long. */
   public void caughtUp(String group, Duration timeout) {
     String name = URLEncoder.encode(group, UTF_8).replace("+", "%20");
-    post("/groups/" + name + "/caught-up", Json.of(Map.of("timeoutMs", timeout.toMillis())));
+    await("/groups/" + name + "/caught-up", timeout);
+  }
+
+  /** Waits until a new record in the topic would be read. Throws as {@link #caughtUp} does. */
+  public void waitForConsumer(String topic, Duration timeout) {
+    await("/topics/" + URLEncoder.encode(topic, UTF_8) + "/consumers/wait", timeout);
+  }
+
+  /**
+   * Waits until the application has finished, and has been quiet for two seconds. Throws as {@link
+   * #caughtUp} does, also if a consumer has gone without finishing a record.
+   */
+  public void waitForIdle(Duration timeout) {
+    await("/idle/wait", timeout);
+  }
+
+  private void await(String route, Duration timeout) {
+    post(route, Json.of(Map.of("timeoutMs", timeout.toMillis())));
   }
 
   /** Sends a request of the admin port for this broker, such as {@code /faults}. Returns JSON. */
