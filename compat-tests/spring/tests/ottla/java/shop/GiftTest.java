@@ -18,6 +18,7 @@ class GiftTest {
 
   @Test
   void billsNoGift() {
+    ottla.clearRecords(Duration.ofSeconds(30)); // Tests with the same context share its broker.
     ottla.waitForConsumer("orders", Duration.ofSeconds(30));
     kafka.send("orders", "gift-1", "0").join();
     ottla.waitForIdle(Duration.ofSeconds(30));

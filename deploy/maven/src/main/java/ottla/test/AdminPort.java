@@ -32,7 +32,7 @@ final class AdminPort {
       http.setConnectTimeout(CONNECT_MS);
       // Java would otherwise reuse a connection that the port may have closed in the meantime.
       http.setRequestProperty("Connection", "close");
-      if (method.equals("POST")) send(http, json.getBytes(UTF_8));
+      if (method.equals("POST") || !json.isEmpty()) send(http, json.getBytes(UTF_8));
       int status = http.getResponseCode();
       try (InputStream in = status < 400 ? http.getInputStream() : http.getErrorStream()) {
         String body = in == null ? "" : new String(in.readAllBytes(), UTF_8);

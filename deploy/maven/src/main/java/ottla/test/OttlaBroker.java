@@ -34,12 +34,12 @@ public final class OttlaBroker implements AutoCloseable {
   /** Waits until the group has no lag. Throws IllegalStateException if that takes too long. */
   public void caughtUp(String group, Duration timeout) {
     String name = URLEncoder.encode(group, UTF_8).replace("+", "%20");
-    await("/groups/" + name + "/caught-up", timeout);
+    post("/groups/" + name + "/caught-up", limitOf(timeout));
   }
 
   /** Waits until a new record in the topic would be read. Throws as {@link #caughtUp} does. */
   public void waitForConsumer(String topic, Duration timeout) {
-    await("/topics/" + URLEncoder.encode(topic, UTF_8) + "/consumers/wait", timeout);
+    post("/topics/" + URLEncoder.encode(topic, UTF_8) + "/consumers/wait", limitOf(timeout));
   }
 
   /**
@@ -47,11 +47,16 @@ public final class OttlaBroker implements AutoCloseable {
    * #caughtUp} does, also if a consumer has gone without finishing a record.
    */
   public void waitForIdle(Duration timeout) {
-    await("/idle/wait", timeout);
+    post("/idle/wait", limitOf(timeout));
   }
 
-  private void await(String route, Duration timeout) {
-    post(route, Json.of(Map.of("timeoutMs", timeout.toMillis())));
+  /** Lets the consumers finish, and removes all records. Throws as {@link #caughtUp} does. */
+  public void clearRecords(Duration timeout) {
+    AdminPort.request("DELETE", path + "/records", limitOf(timeout));
+  }
+
+  private static String limitOf(Duration timeout) {
+    return Json.of(Map.of("timeoutMs", timeout.toMillis()));
   }
 
   /** Sends a request of the admin port for this broker, such as {@code /faults}. Returns JSON. */
