@@ -1,5 +1,6 @@
 import type { Page } from './pages.ts'
 import { plainText, type Section, sectionsOf } from './sections.ts'
+import { normal, termsOf } from './terms.ts'
 
 export interface Match {
   readonly page: Page
@@ -10,41 +11,58 @@ export interface Match {
   readonly score: number
 }
 
-/** Returns the text in lower case, with one space before each word and no punctuation. */
-const normal = (text: string) => ` ${text.toLowerCase()}`.replace(/[^\p{L}\p{N}]+/gu, ' ').trimEnd()
+/** These pages have nearly every word, and seldom the answer. */
+const LISTS = /^CHANGELOG|^docs\/README|^docs\/reference\//
+const WEIGHT_OF_LISTS = 0.6
+const WEIGHT_OF_SYNONYM = 0.7
+/** A section must have more than this share of a query, in which rare words count for more. */
+const MIN_SHARE = 0.5
+/** The characters of a usual section. A longer one needs more mentions for the same score. */
+const USUAL_LENGTH = 800
 
-/** The words that make a question of a query. */
-const FILLERS = new Set('how do does can i my a the to is what'.split(' ').map(normal))
+const total = (numbers: readonly number[]) => numbers.reduce((sum, each) => sum + each, 0)
 
-/** Returns the sections in which each term begins a word, the best first. */
+/** Counts the words of a normal text that begin with one of a term's forms. */
+function mentions(text: string, forms: readonly string[]): number {
+  return total(forms.map((it, at) => (text.split(it).length - 1) * (at ? WEIGHT_OF_SYNONYM : 1)))
+}
+
+/** Returns the sections that have most of the query, ranked by BM25 and by their headings. */
 export function search(pages: readonly Page[], query: string): Match[] {
-  const terms = query
-    .split(/\s/)
-    .map(normal)
-    .filter((term) => term !== '' && !FILLERS.has(term))
-  if (terms.length === 0) return []
-  const countIn = (text: string) => {
-    const words = normal(text)
-    return terms.filter((term) => words.includes(term)).length
-  }
-  const matchesIn = (page: Page) => {
+  const terms = termsOf(query)
+  const all = pages.flatMap((page) => {
     const sections = sectionsOf(page.text)
     const title = sections[0]?.heading ?? page.name
-    return sections.flatMap((section): Match[] => {
+    return sections.map((section) => {
       const passages = passagesOf(section)
-      if (countIn(`${section.heading} ${passages.join(' ')}`) < terms.length) return []
-      const counts = passages.map(countIn)
-      const excerpt = passages[counts.indexOf(Math.max(...counts))] ?? ''
-      const inHeadings = (2 * countIn(section.heading) + countIn(title)) / terms.length
-      const density = counts.filter((count) => count === terms.length).length / (counts.length + 5)
-      const hasPhrase = normal(`${section.heading} ${excerpt}`).includes(terms.join(''))
-      return [{ page, title, section, excerpt, score: inHeadings + density + Number(hasPhrase) }]
+      const text = normal(`${section.heading} ${passages.join(' ')}`)
+      return { page, title, section, passages, text, counts: terms.map((it) => mentions(text, it)) }
     })
+  })
+  // A word that no page has, such as a name, must not hide the answer to the others.
+  const rarities = terms.map((_, at) => {
+    const places = all.filter(({ counts }) => counts[at]).length
+    return places === 0 ? 1 : Math.log(1 + all.length / places)
+  })
+  const weighed = (value: (at: number) => number) =>
+    total(rarities.map((rarity, at) => rarity * value(at))) / total(rarities)
+  const shareIn = (text: string) => {
+    const words = normal(text)
+    return weighed((at) => Math.min(1, mentions(words, terms[at]!)))
   }
-  return pages
-    .filter(({ text }) => countIn(text) === terms.length)
-    .flatMap(matchesIn)
-    .sort((a, b) => b.score - a.score)
+  const matches = all.flatMap(({ page, title, section, passages, text, counts }): Match[] => {
+    if (!(weighed((at) => Math.sign(counts[at]!)) > MIN_SHARE)) return []
+    const shares = passages.map(shareIn)
+    const best = Math.max(0, ...shares)
+    const excerpt = passages[shares.indexOf(best)] ?? ''
+    const damping = 0.3 + (0.9 * text.length) / USUAL_LENGTH
+    const inText = weighed((at) => counts[at]! / (counts[at]! + damping))
+    const hasPhrase = terms.length > 1 && text.includes(normal(query))
+    const sum = 2 * inText + best + shareIn(section.heading) + shareIn(title) / 2 + +hasPhrase / 2
+    const score = sum * (LISTS.test(page.path) ? WEIGHT_OF_LISTS : 1)
+    return [{ page, title, section, excerpt, score }]
+  })
+  return matches.sort((a, b) => b.score - a.score)
 }
 
 /** Returns the sentences, rows of tables and lines of code below the heading. */

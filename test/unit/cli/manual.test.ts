@@ -113,7 +113,7 @@ brackets, run: ottla help NAME
 })
 
 describe('a search', () => {
-  it('needs all words, and puts a heading first', () => {
+  it('needs most of the words, and puts a heading first', () => {
     expect(commandsIn(lookUp('several disks'))).toEqual([
       'disks#several-disks',
       'reference/disks#sizes',
@@ -134,6 +134,21 @@ describe('a search', () => {
   it.each(['nothing', '(', '../../etc/passwd'])('for %s finds nothing', (query) => {
     expect(lookUp(query)).toMatch(/^problem: no command or page has /)
   })
+})
+
+it.each([
+  ['create topics at startup', 'everyday#create-topics-at-startup'],
+  ['wipe data', 'everyday#wipe-all-data'],
+  ['kafka-ui', 'guides/console#instead-of-kafka-ui-akhq-or-kafdrop'],
+  ['gitlab', 'replace-kafka-in-ci#gitlab-ci'],
+  ['rack awareness', 'operating/cluster#racks'],
+  ['client.rack', 'operating/cluster#fetch-from-followers-with-clientrack'],
+  ['Is it possible to purge the messages of a topic?', 'everyday#empty-a-topic'],
+  ['increasing partitions', 'everyday#add-partitions'],
+])('the real manual answers "%s" first with %s', { tags: 'system' }, (query, first) => {
+  const commands = COMMANDS.map(({ name }) => name)
+  const real = new Manual(readManual(), commands, styleFor(false))
+  expect(commandsIn(textOf(real.lookUp(query)))[0]).toBe(first)
 })
 
 it('each link in the real pages names a page', { tags: 'system', timeout: 120_000 }, () => {
