@@ -58,6 +58,16 @@ describe('the Markdown files', () => {
     expect(inAllPages((text, page) => brokenLinks(page, text))).toEqual([])
   })
 
+  it('of the package link only to what it has, and name other files by their paths', () => {
+    const packed: string[] = JSON.parse(readPage('package.json')).files
+    const isBelow = (file: string) => packed.some((it) => `${file}/`.startsWith(`${it}/`))
+    const isPacked = (file: string) => isBelow(file) && !/^docs\/(internals|formats)/.test(file)
+    const leaving = (text: string, page: string) =>
+      isPacked(page) ? relativeLinks(text).filter((link) => !isPacked(fileOf(page, link))) : []
+    expect(leaving('[a](internals/README.md) [b](../src)', 'docs/README.md')).toHaveLength(2)
+    expect(inAllPages(leaving)).toEqual([])
+  })
+
   it('name only paths that exist', () => {
     expect(inAllPages(missingPaths)).toEqual([])
   })

@@ -43,14 +43,15 @@ describe('the installed manual', { timeout: TIMEOUT_MS }, () => {
     }
   })
 
-  it('has all that the README links to', () => {
-    const links = linksOf('README.md')
-    expect(links).toContain('docs/README.md')
+  it('has all that its pages link to', () => {
+    const paths = readdirSync(inPackage(''), { recursive: true, encoding: 'utf8' })
+    const pages = paths.filter((path) => path.endsWith('.md') && !path.includes('node_modules'))
+    const links = pages.flatMap((page) => linksOf(page.replaceAll('\\', '/')))
+    expect(links).toEqual(expect.arrayContaining(['docs/README.md', 'examples/README.md']))
     expect(links.filter(isMissing)).toEqual([])
   })
 
-  it('has all pages of its index, and none for contributors', () => {
-    expect(linksOf('docs/README.md').filter(isMissing)).toEqual(['examples/README.md'])
+  it('has no pages for contributors', () => {
     expect(readdirSync(inPackage('docs')).filter((it) => /internals|formats/.test(it))).toEqual([])
   })
 
