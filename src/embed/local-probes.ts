@@ -73,9 +73,7 @@ export function localProbes(
       await ready.ofNewcomers()
       view.requireOpen()
       const result = await isIdle(view, instruments, options)
-      // Webhooks and the gateways read through share groups, and no request of a client shows that.
-      const mayBeServed = view.image.topicsByName.has(SHARE_STATE_TOPIC)
-      const unread = result === true && !mayBeServed ? unreadWarning(consumers, options) : undefined
+      const unread = result === true ? unreadWarning(view, consumers, options) : undefined
       if (unread !== undefined && unread !== lastUnread) warn(unread)
       lastUnread = unread
       return result
@@ -107,7 +105,9 @@ function warnOfSkipped(known: KnownConsumers, groupId: string, only: string | un
 }
 
 /** An application that starts after the test has written looks idle, and has done nothing. */
-function unreadWarning(known: KnownConsumers, { topics }: WaitForIdleOptions) {
+function unreadWarning(view: ClusterView, known: KnownConsumers, { topics }: WaitForIdleOptions) {
+  // Webhooks and the gateways read through share groups, and no request of a client shows that.
+  if (view.image.topicsByName.has(SHARE_STATE_TOPIC)) return undefined
   const written = [...known.writes].flatMap(([topic, { clientId }]) =>
     clientId === undefined && topics?.includes(topic) !== false ? topic : [],
   )

@@ -6,7 +6,7 @@ import type { TopicImage } from '../../broker/metadata/image.ts'
 import { targetsOf } from '../../broker/replica/fetch/fetch-session.ts'
 import { topicOf, type Watch, type Watches } from '../check/rule.ts'
 import { isUserTopic } from '../topics.ts'
-import type { KnownConsumers, KnownFetcher, KnownMember } from './known-consumers.ts'
+import type { FetchPosition, KnownConsumers, KnownFetcher, KnownMember } from './known-consumers.ts'
 import { IDLE_GAP_MS, isOfGroup } from './verdicts.ts'
 
 const FIRST_VERSION_WITH_IDS = 13
@@ -84,28 +84,28 @@ function noteFetch(
         position.errorCode = errorCode ?? ErrorCode.NONE
         if (!records?.length) continue
         client?.fetchedTo.set(position.name, highWatermark)
-        const delivery = {
-          position,
-          topicId: position.topicId,
-          clientId: fetcher.clientId,
-          firstOffset: position.offset,
-          endOffset: highWatermark,
-        }
-        // Some clients look up the end of a partition, and then start before it.
-        const isOwner = (it: KnownMember) =>
-          it.client === client && it.assigned.has(position.name) && known.mayRun(it)
-        for (const group of known.groups.values()) {
-          const isBefore = position.offset < (group.startedAt.get(position.name) ?? 0)
-          if (!group.find(isOwner)) continue
-          if (isBefore) group.startedAt.delete(position.name)
-          if (position.isOfGroup) group.noteDelivery(position.name, delivery)
-        }
+        noteFetched(known, position, highWatermark)
         if (position.hasGotRecords) continue
         fetcher.mayPauseForHandler = position.hasGotRecords = position.hasWorked = true
         position.gotAtMs = known.workedAtMs.set(position.topic, fetcher.answeredAtMs)
       }
     }
   })
+}
+
+/** A fetch names no group, so its records count for each owner that has its client id. */
+function noteFetched(known: KnownConsumers, position: FetchPosition, endOffset: number): void {
+  const { name, topicId, offset: firstOffset } = position
+  const { clientId } = position.fetcher
+  const isOwner = (it: KnownMember) =>
+    it.client.id === clientId && it.assigned.has(name) && known.mayRun(it)
+  for (const group of known.groups.values()) {
+    if (!group.find(isOwner)) continue
+    // Some clients look up the end of a partition, and then start before it.
+    if (firstOffset < (group.startedAt.get(name) ?? 0)) group.startedAt.delete(name)
+    const delivery = { position, topicId, clientId, firstOffset, endOffset }
+    if (position.isOfGroup) group.noteDelivery(name, delivery)
+  }
 }
 
 function noteAcquired(
