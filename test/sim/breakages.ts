@@ -31,7 +31,17 @@ export const noReplay = {
   }),
 } satisfies Breakage
 
-/** A checkpoint leaves the header of its file, so that truncated and deleted records return. */
+/** The lists of revoked entries are not written, so that truncated and deleted records return. */
+export const noRevocation = {
+  diskSeenBy: (disk: SimulatedDisk): Disk => ({
+    ...forwarding(disk),
+    replaceWhole: async (path, content) => {
+      if (!path.endsWith('.revoked')) await disk.replaceWhole(path, content)
+    },
+  }),
+} satisfies Breakage
+
+/** A checkpoint leaves the header of its file, so that revoked entries return. */
 export const noErase = {
   diskSeenBy: (disk: SimulatedDisk) =>
     forwarding(disk, (file) => {

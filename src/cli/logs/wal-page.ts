@@ -34,15 +34,15 @@ export class WalPage {
     await this.#out.line(`${this.#style.bold(basename(path))}  ${facts}`)
     if (isWalOutdated(this.#disk, dirname(path))) await this.#out.line(`  ! ${OUTDATED}`)
     const folders = foldersByKey(this.#disk, dirname(path))
-    for await (const { position, sizeBytes, entries, folders: created } of walkWal(
-      this.#disk,
-      file,
-    )) {
-      if (entries === undefined) {
+    for await (const frame of walkWal(this.#disk, file)) {
+      const { position, sizeBytes } = frame
+      if (frame.entries === undefined) {
         await this.#out.line(`  ! ${sizeBytes} bytes at position ${position} cannot be read`)
         continue
       }
-      const content = `${countWithNoun(entries.length + created.length, 'entry', 'entries')}, ${sizeText(sizeBytes)}`
+      const { entries, revoked, folders: created } = frame
+      const count = entries.length + revoked.length + created.length
+      const content = `${countWithNoun(count, 'entry', 'entries')}, ${sizeText(sizeBytes)}`
       await this.#out.line(`  ${this.#style.accent(`frame at ${position}  ${content}`)}`)
       for (const { folder, topicId } of created) {
         folders.set(
@@ -51,6 +51,7 @@ export class WalPage {
         )
         await this.#out.line(`    ${escapeControls(`${folder}  has topic id ${topicId}`)}`)
       }
+      for (const entry of revoked) await this.#out.line(`    ${entryText(entry, folders)}, revoked`)
       for (const entry of entries) {
         await this.#out.line(`    ${entryText(entry, folders)}`)
         if (detail.batches) await this.#showBatches(entry, position + entry.at, detail)

@@ -107,7 +107,7 @@ export class LogWalClient implements SyncedLog {
     return this.#host.sync(this.#mayHaveBatches)
   }
 
-  /** Erases this log's entries, so that it may be truncated. The log must add none meanwhile. */
+  /** Revokes this log's entries, so that it may be truncated. The log must add none meanwhile. */
   async forget(): Promise<void> {
     if (this.#mayHaveBatches) await this.#wal.forget(this.key)
     // A start may have counted offsets as durable that have no entry.

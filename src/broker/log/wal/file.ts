@@ -5,6 +5,7 @@ import type { LogContext } from '../log-context.ts'
 import type { KeptFiles } from '../recovery/kept-files.ts'
 import { encodeHeader, PAGE_BYTES, SALT_BYTES, wholePages } from './format.ts'
 import type { Frame, SyncedLog } from './frame.ts'
+import type { FoundWalFile } from './reader.ts'
 
 /** A file doubles as it grows, by at least the first and at most the second of these steps. */
 const MIN_STEP_BYTES = 32 * 1024
@@ -32,6 +33,13 @@ export class WalFile {
   state: 'free' | 'open' | 'sealed' = 'free'
   /** Position of the next frame. */
   position = PAGE_BYTES
+  /** No frame of this use of the file lies beyond it. It exceeds `position` after a failed write. */
+  endPosition = PAGE_BYTES
+  /** A frame below this position would count as revoked for some log. */
+  revokedBelow = 0
+  salt: Buffer = Buffer.alloc(0)
+  /** See `WalHeader.isRevocable`. */
+  isRevocable = true
   sizeBytes = 0
   exists = false
   /** The position up to which frames were written since the file was last filled with zeros. */
@@ -49,7 +57,6 @@ export class WalFile {
    */
   readonly #descriptors = new Map<number, DiskFile>()
   #isNameDurable = false
-  #salt: Buffer = Buffer.alloc(0)
   /** The file's header until it is written, together with the first frame. */
   #header: Buffer | undefined
 
@@ -60,7 +67,15 @@ export class WalFile {
   }
 
   /** Takes over the file of an earlier process. */
-  found(sizeBytes: number): void {
+  found({ sizeBytes, header, revoked }: FoundWalFile): void {
+    if (typeof header !== 'string') {
+      this.salt = header.salt
+      this.isRevocable = header.isRevocable
+    }
+    for (const position of revoked?.values() ?? []) {
+      this.revokedBelow = Math.max(this.revokedBelow, position)
+    }
+    this.endPosition = sizeBytes
     this.exists = true
     this.sizeBytes = sizeBytes - (sizeBytes % PAGE_BYTES)
     this.usedBytes = sizeBytes
@@ -71,19 +86,21 @@ export class WalFile {
   open(sequence: number): void {
     this.state = 'open'
     this.position = PAGE_BYTES
+    this.endPosition = PAGE_BYTES
+    this.isRevocable = true
     this.mostBytesOfLog = 0
     this.openedAtMs = this.#context.env.clock.monotonicMs()
     this.busyMs = 0
-    this.#salt = this.#context.env.random.bytes(SALT_BYTES)
-    this.#header = encodeHeader({ sequence, salt: this.#salt })
+    this.salt = this.#context.env.random.bytes(SALT_BYTES)
+    this.#header = encodeHeader({ sequence, salt: this.salt })
   }
 
   /** Lets the synced file of an earlier process take further frames. */
-  resume(salt: Buffer, position: number): void {
+  resume(position: number): void {
     this.state = 'open'
     this.position = position
+    this.endPosition = position
     this.openedAtMs = this.#context.env.clock.monotonicMs()
-    this.#salt = salt
   }
 
   #opened(descriptor = 0): DiskFile {
@@ -107,6 +124,7 @@ export class WalFile {
     const { position } = this
     const end = position + frame.sizeBytes
     this.position = end
+    this.endPosition = Math.max(this.endPosition, end)
     const { env, pace } = this.#context
     // The entries are counted before the write, since even a failed one may leave a valid frame.
     for (const { log, sizeBytes } of frame.entries) this.#count(log, sizeBytes)
@@ -114,7 +132,7 @@ export class WalFile {
     const file = this.#opened(descriptor)
     if (!this.#isNameDurable) await env.disk.syncDirectory(dirname(this.path))
     this.#isNameDurable = true
-    const pages = frame.seal(this.#salt)
+    const pages = frame.seal(this.salt)
     this.usedBytes = Math.max(this.usedBytes, end)
     const isWithin = this.#header === undefined && end <= this.sizeBytes
     if (isWithin && file.overwrite !== undefined && (await file.overwrite(pages, position))) {

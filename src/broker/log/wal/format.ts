@@ -18,8 +18,12 @@ export const ENTRY_HEADER_BYTES = 30
 export const MAX_FRAME_BYTES = 16 * 1024 * 1024
 
 const MAGIC = Buffer.from('OTTLAWAL')
-/** The number of the format of stored data that introduced this layout. */
-const VERSION = 2
+/**
+ * Versions are numbers of the format of stored data. Both have this layout, but releases that write
+ * the first would replay revoked entries, and must refuse a file that may have any.
+ */
+const FIRST_VERSION = 2
+const VERSION = 15
 const VERSION_AT = 8
 const SEQUENCE_AT = 12
 const SALT_AT = 20
@@ -43,6 +47,8 @@ export interface WalHeader {
    * file, and from record values that were made to look like frames.
    */
   readonly salt: Buffer
+  /** False for a file of an earlier release, whose entries can only be erased. */
+  readonly isRevocable: boolean
 }
 
 /** Consecutive batches of one partition. */
@@ -71,7 +77,7 @@ export function wholePages(sizeBytes: number): number {
   return Math.ceil(sizeBytes / PAGE_BYTES) * PAGE_BYTES
 }
 
-export function encodeHeader({ sequence, salt }: WalHeader): Buffer {
+export function encodeHeader({ sequence, salt }: Omit<WalHeader, 'isRevocable'>): Buffer {
   const page = Buffer.alloc(PAGE_BYTES)
   MAGIC.copy(page)
   page.writeUInt32BE(VERSION, VERSION_AT)
@@ -86,9 +92,11 @@ export function decodeHeader(page: Buffer): WalHeader | 'empty' | 'damaged' | 'n
   if (page.subarray(0, HEADER_BYTES).every((byte) => byte === 0)) return 'empty'
   if (page.readUInt32BE(CHECKSUM_AT) !== crc32c(page, 0, CHECKSUM_AT)) return 'damaged'
   if (!page.subarray(0, VERSION_AT).equals(MAGIC)) return 'damaged'
-  if (page.readUInt32BE(VERSION_AT) !== VERSION) return 'newer'
+  const version = page.readUInt32BE(VERSION_AT)
+  if (version !== VERSION && version !== FIRST_VERSION) return 'newer'
   const salt = Buffer.from(page.subarray(SALT_AT, SALT_AT + SALT_BYTES))
-  return { sequence: Number(page.readBigUInt64BE(SEQUENCE_AT)), salt }
+  const sequence = Number(page.readBigUInt64BE(SEQUENCE_AT))
+  return { sequence, salt, isRevocable: version === VERSION }
 }
 
 /**

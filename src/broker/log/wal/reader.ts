@@ -1,3 +1,5 @@
+import { dirname } from 'node:path'
+import { keyOfPartition } from '../../../base/partition-key.ts'
 import { type Disk, DiskError, type DiskFile } from '../../../env/env.ts'
 import {
   decodeFrame,
@@ -7,9 +9,11 @@ import {
   mendHeader,
   PAGE_BYTES,
   WAL_FILES,
+  type WalEntry,
   type WalHeader,
   wholePages,
 } from './format.ts'
+import { Revocations, type Revoked } from './revocations.ts'
 
 const WINDOW_BYTES = 1024 * 1024
 
@@ -19,6 +23,7 @@ export interface FoundWalFile {
   readonly header: WalHeader | 'empty' | 'damaged'
   /** True even if `header` could be mended. */
   readonly hasDamagedHeader: boolean
+  readonly revoked?: Revoked
 }
 
 export interface Pages {
@@ -26,7 +31,8 @@ export interface Pages {
   readonly sizeBytes: number
 }
 
-type ValidFrame = Pages & FrameContent
+/** Its `entries` are without the `revoked` ones. */
+type ValidFrame = Pages & FrameContent & { readonly revoked: readonly WalEntry[] }
 
 /** A frame, or without `entries` bytes that had been synced and cannot be read. */
 export type WalFrame =
@@ -52,16 +58,16 @@ export function walFileAt(disk: Disk, path: string): FoundWalFile | undefined {
   try {
     const page = Buffer.alloc(PAGE_BYTES)
     file.readSync(page, 0)
-    const header = decodeHeader(page)
-    if (header === 'newer') throw new DiskError('EPROTO', path, 'replay of a later format')
-    const hasDamagedHeader = header === 'damaged'
-    const sizeBytes = file.sizeBytes()
-    return {
-      path,
-      sizeBytes,
-      header: hasDamagedHeader ? mendHeader(page) : header,
-      hasDamagedHeader,
-    }
+    const decoded = decodeHeader(page)
+    if (decoded === 'newer') throw new DiskError('EPROTO', path, 'replay of a later format')
+    const hasDamagedHeader = decoded === 'damaged'
+    const header = hasDamagedHeader ? mendHeader(page) : decoded
+    const found = { path, sizeBytes: file.sizeBytes(), header, hasDamagedHeader }
+    if (typeof header === 'string') return found
+    const revocations = new Revocations(disk, dirname(path))
+    // Without the list, any frame may have records that were truncated since.
+    if (revocations.isDamaged) return { ...found, header: 'damaged', hasDamagedHeader: true }
+    return { ...found, revoked: revocations.of(header.salt) }
   } finally {
     file.close()
   }
@@ -124,7 +130,11 @@ async function* validFrames(disk: Disk, found: FoundWalFile): AsyncGenerator<Val
         position += PAGE_BYTES
         continue
       }
-      yield { position, sizeBytes: wholePages(length), ...content }
+      const isRevoked = ({ topicId, partition }: WalEntry) =>
+        position < (found.revoked?.get(keyOfPartition(topicId, partition)) ?? 0)
+      const revoked = found.revoked?.size ? content.entries.filter(isRevoked) : []
+      const entries = content.entries.filter((entry) => revoked.length === 0 || !isRevoked(entry))
+      yield { ...content, position, sizeBytes: wholePages(length), entries, revoked }
       position += wholePages(length)
     }
   } finally {

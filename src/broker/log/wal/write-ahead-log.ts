@@ -18,6 +18,7 @@ import { MAX_FRAME_BYTES, PAGE_BYTES, WAL_FILES } from './format.ts'
 import type { Entry, Frame, SyncedLog } from './frame.ts'
 import { FrameWriter } from './frame-writer.ts'
 import type { FoundWalFile } from './reader.ts'
+import { Revocations } from './revocations.ts'
 
 /** From this size on, writing the bytes twice costs more than a sync of their segment. */
 export const MAX_ENTRY_BYTES = 256 * 1024
@@ -53,10 +54,11 @@ export class WriteAheadLog {
   #open: WalFile | undefined
   #sequence = 0
   readonly #frames: FrameWriter
+  readonly #revocations: Revocations
   readonly #checkpoints = new SerialQueue()
   /** The pauses of the latest checkpoint that is spread out. */
   #pauses: CheckpointPauses | undefined
-  /** True from a call of `forget` or a full file until no file waits for its checkpoint. */
+  /** True once somebody waits for a checkpoint or for room, until no file waits for one. */
   #isInHaste = false
   /** Runs after a lack of space or descriptors. No entries are taken until this timer fires. */
   #retryTimer: Timer | undefined
@@ -70,6 +72,7 @@ export class WriteAheadLog {
     this.#context = context
     this.#host = host
     this.#files = WAL_FILES.map((name) => new WalFile(context, `${host.path}/${name}`))
+    this.#revocations = new Revocations(context.env.disk, host.path)
     this.#frames = new FrameWriter(context.env.clock, {
       fileFor: (frameBytes) => (this.#isStopped ? undefined : this.#fileFor(frameBytes)),
       keeps: (file, frameBytes) => this.#keeps(file, frameBytes),
@@ -79,9 +82,10 @@ export class WriteAheadLog {
   }
 
   /** Takes over a file of an earlier process. The next checkpoint syncs `logs` and removes it. */
-  adopt({ path, sizeBytes, header }: FoundWalFile, logs: Iterable<SyncedLog>): void {
+  adopt(found: FoundWalFile, logs: Iterable<SyncedLog>): void {
+    const { path, header } = found
     const file = this.#files.find((each) => each.path === path)
-    file?.found(sizeBytes)
+    file?.found(found)
     for (const log of logs) file?.logs.set(log.key, { log, sizeBytes: 0 })
     if (typeof header !== 'string') this.#sequence = Math.max(this.#sequence, header.sequence)
   }
@@ -111,7 +115,7 @@ export class WriteAheadLog {
       }
       if (typeof header === 'string' || position === undefined || header !== found.at(-1)?.header)
         continue
-      file.resume(header.salt, position)
+      file.resume(position)
       this.#open = file
     }
   }
@@ -193,6 +197,7 @@ export class WriteAheadLog {
   }
 
   #fits(file: WalFile, end: number): boolean {
+    if (file.position < file.revokedBelow) return false
     return end <= this.#maxFileBytes && (end <= file.sizeBytes || this.#host.mayGrow())
   }
 
@@ -212,14 +217,25 @@ export class WriteAheadLog {
   // Checkpoints.
 
   /**
-   * Resolves once no entry with this key can be replayed. Its log must add none in the meantime.
-   * Rejects while the disk is full.
+   * Resolves once no batch with this key can be replayed. It syncs that log, which must add no entry
+   * in the meantime, and revokes its entries. Rejects while the disk is full.
    */
   async forget(key: string): Promise<void> {
     if (this.#frames.has(key)) await this.framesDone()
+    const holders = () => this.#files.filter(({ logs }) => logs.has(key))
+    if (holders().some(({ isRevocable }) => !isRevocable)) {
+      this.#isInHaste = true
+      await this.#checkpoint(({ logs }) => logs.has(key))
+    }
+    for (const { logs } of holders()) await logs.get(key)?.log.sync()
     if (!this.has(key)) return
-    this.#isInHaste = true
-    await this.#checkpoint(({ logs }) => logs.has(key))
+    if (this.#isStopped) throw storageError()
+    for (const file of holders()) {
+      file.revokedBelow = Math.max(file.revokedBelow, file.endPosition)
+      this.#revocations.add(file.salt, key, file.endPosition)
+    }
+    await this.#revocations.store()
+    for (const { logs } of this.#files) logs.delete(key)
   }
 
   /** Reports whether a file may have entries with this key. */
@@ -313,8 +329,13 @@ export class WriteAheadLog {
       await this.#sync(file)
     }
     file.logs.clear()
+    file.revokedBelow = 0
     file.state = 'free'
     this.#isInHaste &&= this.#files.some(({ state }) => state === 'sealed')
+    const used = this.#files.filter(({ state }) => state !== 'free')
+    // A damaged list must outlast the files that it keeps from being replayed.
+    if (this.#revocations.isDamaged && used.some(({ isAdopted }) => isAdopted)) return
+    await this.#revocations.keepOnly(used.map(({ salt }) => salt))
   }
 
   /** Syncs one log at a time until there is haste: on many devices, frames wait for each sync. */
@@ -382,6 +403,7 @@ export class WriteAheadLog {
   async close(): Promise<void> {
     await this.framesDone()
     await this.#checkpoints.idle()
+    await this.#revocations.idle()
     for (const file of this.#files) file.close()
   }
 
@@ -391,5 +413,6 @@ export class WriteAheadLog {
     const existing = this.#files.filter(({ exists }) => exists)
     for (const file of existing) await file.remove()
     if (existing.length > 0) await disk.syncDirectory(this.#host.path)
+    await this.#revocations.keepOnly([])
   }
 }

@@ -134,7 +134,7 @@ export class LogWriter {
     this.#flusher.directoriesChanged()
   }
 
-  /** Erases this log's batches from the write-ahead log. The log must be paused. */
+  /** Keeps the write-ahead log from replaying this log's batches. The log must be paused. */
   async leaveWal(): Promise<void> {
     await this.wal?.forget()
   }

@@ -69,6 +69,51 @@ const truncation: Script = async (machine) => {
   await machine.step('append', () => machine.rounds(1))
 }
 
+/** Both files have entries of the log, and a checkpoint is at work on the older one. */
+const truncationInCheckpoint: Script = async (machine) => {
+  machine.walBytes = 1024 * 1024
+  const [a, b] = await machine.start('a', 'b', 'c', 'd')
+  for (const pauseMs of [0, 3, 10]) {
+    await machine.step('append', () => machine.rounds(2))
+    await machine.step(`truncate ${pauseMs} ms into a checkpoint`, async () => {
+      const checkpoint = machine.logs.manager.checkpoint()
+      await machine.rounds(1, [a, b])
+      await machine.world.sleep(pauseMs)
+      await Promise.all([a.truncate(3), b.truncate(1)])
+      await machine.rounds(1, [a])
+      await checkpoint
+    })
+  }
+}
+
+/** Each start continues the write-ahead log, with entries that earlier processes have revoked. */
+const truncationsAndStarts: Script = async (machine) => {
+  machine.walBytes = 1024 * 1024
+  const [a, b] = await machine.start('a', 'b', 'c')
+  for (const crash of ['kill', 'lost', 'random'] as const) {
+    await machine.step('append', () => machine.rounds(3))
+    await machine.step('truncate', () => a.truncate(3))
+    await machine.step('other records', () => machine.rounds(1, [a]))
+    await machine.step(`start after ${crash}`, () => machine.restart(crash))
+    await machine.step('truncate what was replayed', () => b.truncate(2))
+  }
+  await machine.step('checkpoint', () => machine.logs.manager.checkpoint())
+}
+
+/** A frame is written again where one has failed, which is among the revoked entries. */
+const truncationAfterFailedFrame: Script = async (machine) => {
+  machine.walBytes = 1024 * 1024
+  const [a] = await machine.start('a', 'b')
+  await machine.step('append', () => machine.rounds(1))
+  await machine.step('no space for a frame', () => {
+    machine.disk.inject({ operation: 'write', path: FIRST, code: 'ENOSPC', times: 1 })
+    return machine.rounds(1)
+  })
+  await machine.step('truncate', () => a.truncate(2))
+  await machine.world.sleep(2 * RETRY_MS)
+  await machine.step('other records', () => machine.rounds(2))
+}
+
 const restarts: Script = async (machine) => {
   const [a] = await machine.start('a', 'b')
   await machine.step('append', () => machine.rounds(3))
@@ -280,6 +325,14 @@ function failure(fault: Omit<Fault, 'code' | 'times'>, during: 'appends' | 'chec
   }
 }
 
+/** No file fills, so the entries of a former log are still there when the next one begins. */
+function withRoom(script: Script): Script {
+  return (machine) => {
+    machine.walBytes = 1024 * 1024
+    return script(machine)
+  }
+}
+
 const FIRST = /0\.wal$/
 const SECOND = /1\.wal$/
 const SEGMENT = /\/b-0\/\d+\.log$/
@@ -297,6 +350,11 @@ const failures = Object.entries({ 'first file': FIRST, 'second file': SECOND }).
 export const SCRIPTS: Readonly<Record<string, Script>> = {
   ...{ appends, truncation, restarts, deletions, trimming, compaction, moves, gaps },
   'light load': lightLoad,
+  'truncation in a checkpoint': truncationInCheckpoint,
+  'truncations and starts': truncationsAndStarts,
+  'truncation after a failed frame': truncationAfterFailedFrame,
+  'deletions without a checkpoint': withRoom(deletions),
+  'moves without a checkpoint': withRoom(moves),
   'stops that keep the write-ahead log': stopsWithWal,
   'crash after crash': crashAfterCrash,
   'overlapping frames': overlappingFrames,

@@ -18,6 +18,8 @@ export const SEGMENT = '/data/t-0/00000000000000000000.log'
 export class Machine {
   readonly world = new World(1)
   isSerial = true
+  /** New logs go to the first. */
+  directories = ['/data']
   syncs = 0
   #freeAtMs = 0
   readonly disk = new SimulatedDisk({
@@ -57,7 +59,7 @@ export class Machine {
     else this.disk.cutPower(crash)
     this.env = this.#newEnv()
     const config = BrokerConfig.of({ 'ottla.flush.policy': this.#policy, ...keys })
-    const options = { env: this.env, config, directories: ['/data'], nodeId: 1 }
+    const options = { env: this.env, config, directories: this.directories, nodeId: 1 }
     this.manager = await this.finish(LogManager.open(options))
     const settings = topicConfig({ 'retention.ms': '-1', ...this.#topic })
     const owner = {
@@ -66,9 +68,10 @@ export class Machine {
       onProgress() {},
       highWatermark: () => Number.POSITIVE_INFINITY,
     }
-    const opening = Array.from({ length: this.#partitions }, (_, at) =>
-      this.manager.create('t', at, topicId, owner),
-    )
+    const opening = Array.from({ length: this.#partitions }, (_, at) => {
+      this.manager.placement.prefer('t', at, this.manager.directories[0]!)
+      return this.manager.create('t', at, topicId, owner)
+    })
     this.logs = await this.finish(Promise.all(opening))
     return this.logs[0]!
   }
@@ -120,8 +123,9 @@ export class Machine {
   }
 }
 
-export async function written(partitions = 10): Promise<Machine> {
+export async function written(partitions = 10, directories = ['/data']): Promise<Machine> {
   const machine = new Machine(partitions)
+  machine.directories = directories
   await machine.start()
   await machine.write()
   return machine

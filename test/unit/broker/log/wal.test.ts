@@ -360,13 +360,13 @@ describe('checkpoints', () => {
   })
 
   it.each([
-    ['a truncation', (_: Machine, log: Log) => log.truncateTo(5)],
-    ['a stop', (machine: Machine) => machine.logs.close()],
-  ])('skip their pauses for %s', async (_, act) => {
+    ['keep their pauses in a truncation', (_: Machine, log: Log) => log.truncateTo(5), 1],
+    ['skip their pauses for a stop', (machine: Machine) => machine.logs.close(), 8],
+  ])('%s', async (_, act, count) => {
     const { machine, logs, synced } = await loaded(10)
     expect(synced()).toBe(0)
     await act(machine, logs[7]!)
-    expect(synced()).toBe(8)
+    expect(synced()).toBe(count)
   })
 })
 
