@@ -1,10 +1,11 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { until } from '../../compat-tests/servers/until.ts'
 import { connected } from '../connected.ts'
 import { built } from '../unit/cli/process.ts'
+import { Machine, SEGMENT } from '../unit/broker/log/timed-machine.ts'
 import { extract } from './archives.ts'
 import { kafkaOf, linesOf, resume, told } from './content.ts'
 import { extractDamaged } from './damaged-wal.ts'
@@ -96,3 +97,19 @@ it.each([
   },
   180_000,
 )
+
+it('format 15 replays no revoked entry after a power cut, and all others', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  extract('format-15', 'revoked', folder)
+  const machine = new Machine(10)
+  for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
+    const source = join(entry.parentPath, entry.name)
+    const path = `/${relative(folder, source)}`
+    if (entry.isDirectory()) machine.disk.makeDirectory(path)
+    else machine.disk.open(path, 'create').writeSync(readFileSync(source), 0)
+  }
+  await machine.start()
+  expect(machine.logs.map(({ logEndOffset }) => logEndOffset)).toEqual([2, ...Array(9).fill(1)])
+  expect(machine.disk.readWhole(SEGMENT)!.includes('new')).toBe(true)
+})

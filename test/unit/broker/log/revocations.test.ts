@@ -2,22 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { crc32c } from '../../../../src/records/crc32c.ts'
 import { FILE_FAULTS, type FileFault } from '../../../file-faults.ts'
 import { readAll, TOPIC_ID } from './harness.ts'
-import { type Machine, SEGMENT, written } from './timed-machine.ts'
+import { type Machine, SEGMENT, truncated, written } from './timed-machine.ts'
 
 const WAL = '/data/ottla-0.wal'
 const COPIES = ['/data/ottla-a.revoked', '/data/ottla-b.revoked']
 
 const listsOf = ({ disk }: Machine) => disk.files().filter((file) => file.endsWith('.revoked'))
-
-/** The first log had three records, and has one and a new one, which only the write-ahead log has. */
-async function truncated(): Promise<Machine> {
-  const machine = await written()
-  const first = machine.logs.slice(0, 1)
-  for (const value of ['old', 'old']) await machine.write(value, first)
-  await machine.finish(first[0]!.truncateTo(1))
-  await machine.write('new', first)
-  return machine
-}
 
 async function expectTruncated(machine: Machine): Promise<void> {
   const log = await machine.start('lost')

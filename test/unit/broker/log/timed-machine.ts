@@ -130,3 +130,13 @@ export async function written(partitions = 10, directories = ['/data']): Promise
   await machine.write()
   return machine
 }
+
+/** The first log had three records, and has one and a new one, which only the write-ahead log has. */
+export async function truncated(): Promise<Machine> {
+  const machine = await written()
+  const first = machine.logs.slice(0, 1)
+  for (const value of ['old', 'old']) await machine.write(value, first)
+  await machine.finish(first[0]!.truncateTo(1))
+  await machine.write('new', first)
+  return machine
+}
