@@ -1,6 +1,13 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { LogWalClient } from '../../src/broker/log/wal/client.ts'
-import { lostUploads, lyingSync, lyingWalSync, noErase, noReplay, noRevocation } from './breakages.ts'
+import {
+  lostUploads,
+  lyingSync,
+  lyingWalSync,
+  noErase,
+  noReplay,
+  noRevocation,
+} from './breakages.ts'
 import type { LostWrite } from './disk-nodes.ts'
 import { logPoints } from './enumeration/all-points.ts'
 import { brokenCompactionBy, compactionPoints } from './enumeration/compaction.ts'
@@ -126,10 +133,25 @@ test.each(STARTS)('replay survives a crash during the start %s', async (start) =
 test.each([
   ['a write-ahead log that is not synced', lyingWalSync, 'truncation', /was durable/],
   ['a write-ahead log that is not replayed', noReplay, 'truncation', /was durable/],
-  ['entries that outlast a truncation', noRevocation, 'truncations and starts', /truncate\).*is truncated/],
+  [
+    'entries that outlast a truncation',
+    noRevocation,
+    'truncations and starts',
+    /truncate\).*is truncated/,
+  ],
   ['entries that outlast a checkpoint', noErase, 'truncation in a checkpoint', /is truncated/],
-  ['entries that outlast a replica', noRevocation, 'deletions without a checkpoint', /new replica\).*is truncated, deleted/],
-  ['entries that outlast a move', noRevocation, 'moves without a checkpoint', /move back\).*is truncated/],
+  [
+    'entries that outlast a replica',
+    noRevocation,
+    'deletions without a checkpoint',
+    /new replica\).*is truncated, deleted/,
+  ],
+  [
+    'entries that outlast a move',
+    noRevocation,
+    'moves without a checkpoint',
+    /move back\).*is truncated/,
+  ],
 ])('the enumeration detects %s', async (_name, { diskSeenBy }, script, message) => {
   const all = await walPoints({ scripts: [script], seenBy: diskSeenBy })
   expect((await brokenWal(ends(all), 'lost')).join('\n')).toMatch(message)
@@ -138,12 +160,15 @@ test.each([
 test.each([
   ['checkpoint', 'appends', /was durable/],
   ['truncation', 'truncation', /truncate\).*is damaged/],
-])('the enumeration detects a %s that does not sync the segments', async (_name, script, message) => {
-  const sync = vi.spyOn(LogWalClient.prototype, 'sync').mockResolvedValue()
-  onTestFinished(() => sync.mockRestore())
-  const all = await walPoints({ scripts: [script] })
-  expect((await brokenWal(ends(all), 'lost')).join('\n')).toMatch(message)
-})
+])(
+  'the enumeration detects a %s that does not sync the segments',
+  async (_name, script, message) => {
+    const sync = vi.spyOn(LogWalClient.prototype, 'sync').mockResolvedValue()
+    onTestFinished(() => sync.mockRestore())
+    const all = await walPoints({ scripts: [script] })
+    expect((await brokenWal(ends(all), 'lost')).join('\n')).toMatch(message)
+  },
+)
 
 test('a tiered log survives a crash at any change of its disk or its bucket', async () => {
   const all = await tieredPoints()

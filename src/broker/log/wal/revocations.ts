@@ -1,8 +1,8 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { Disk } from '../../../env/env.ts'
 import { allDone } from '../all-done.ts'
 import { formatChecked, parseChecked } from '../checkpoints/checkpoint-files.ts'
-import { SerialQueue } from '../../../base/serial-queue.ts'
 
 /** Both have the whole list, so that truncated records do not return if one is lost or damaged. */
 const COPIES = ['ottla-a.revoked', 'ottla-b.revoked']
