@@ -5,7 +5,7 @@ import type { FetchTimes } from '../leader/follower-state.ts'
 import type { FollowerIdentity } from '../replication.ts'
 import type { SessionFetch } from './fetch-options.ts'
 import type { PartitionFetched } from './fetch-response-builder.ts'
-import { PartitionFetch } from './partition-fetch.ts'
+import { byPlace, PartitionFetch } from './partition-fetch.ts'
 
 /** Returns the partitions of a full request in order, without repetitions if there are many. */
 export function targetsOf(topics: readonly FetchRequestTopic[], byId: boolean): PartitionFetch[] {
@@ -57,8 +57,8 @@ export interface FetchTerms {
 
 /**
  * The partitions that one client has asked for, so that it need only name what changes (KIP-227).
- * A fetch looks only at the active ones; see `docs/internals/fetch-sessions.md`. They are read in
- * order, and those that returned records move to the end, so that none starves.
+ * A fetch looks only at the active ones; see `docs/internals/fetch-sessions.md`. All have a place
+ * in one order, and only those that returned records move to its end, so that none starves.
  */
 export class FetchSession {
   readonly id: number
@@ -75,6 +75,7 @@ export class FetchSession {
   readonly #times: FetchTimes
   readonly #targets = new Map<string, PartitionFetch>()
   readonly #active = new Set<PartitionFetch>()
+  #lastPlace = 0
 
   constructor(
     id: number,
@@ -92,7 +93,10 @@ export class FetchSession {
     this.#times = { fetchedMs: times.askedMs, fetchedBeforeMs: Number.NEGATIVE_INFINITY }
     for (const target of targets)
       this.#targets.set(keyOfPartition(target.topic, target.index), target)
-    for (const target of this.#targets.values()) this.#active.add(target)
+    for (const target of this.#targets.values()) {
+      target.place = ++this.#lastPlace
+      this.#active.add(target)
+    }
   }
 
   get size(): number {
@@ -125,6 +129,7 @@ export class FetchSession {
         let target = this.#targets.get(key)
         if (target === undefined) {
           target = new PartitionFetch(name, this.byId, position)
+          target.place = ++this.#lastPlace
           this.#targets.set(key, target)
         } else target.update(position)
         this.activate(target)
@@ -160,7 +165,7 @@ export class FetchSession {
     this.#times.fetchedBeforeMs = this.#times.fetchedMs
     this.#times.fetchedMs = nowMs
     for (const target of this.#active) this.#idleIfQuiet(target)
-    return [...this.#active]
+    return [...this.#active].sort(byPlace)
   }
 
   #idleIfQuiet(target: PartitionFetch): void {
@@ -208,8 +213,7 @@ export class FetchSession {
       target.sentHighWatermark = errorCode === ErrorCode.NONE ? highWatermark : -1
       target.sentLogStartOffset = logStartOffset
       target.sentCleanedOffset = cleanedOffset
-      // A later request of the session may have forgotten the partition while this one was waiting.
-      if (records.length > 0 && this.#active.delete(target)) this.#active.add(target)
+      if (records.length > 0) target.place = ++this.#lastPlace
     }
   }
 

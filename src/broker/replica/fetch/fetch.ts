@@ -5,7 +5,7 @@ import { pause } from '../../../env/pause.ts'
 import type { Partition } from '../partition.ts'
 import type { SessionFetch } from './fetch-options.ts'
 import { FetchResponseBuilder, type PartitionFetched } from './fetch-response-builder.ts'
-import type { PartitionFetch } from './partition-fetch.ts'
+import { byPlace, type PartitionFetch } from './partition-fetch.ts'
 import { readableUpTo, readPartition, refusalOfFetch } from './read-partition.ts'
 import { hasBucketNews } from './read-remote.ts'
 
@@ -44,6 +44,8 @@ export class Fetch extends FetchResponseBuilder implements SessionFetch {
   /** True once `maxWaitMs` has passed. A fetch without records may still wait for the bucket. */
   #isDue = this.options.maxWaitMs <= 0
   #parked = false
+  /** False once `add` has put a partition behind those that come later in the session. */
+  #isInOrder = true
   /** Upper estimate of the bytes that another round would find, over all partitions. */
   #readyBytes = 0
   #timer: Timer | undefined
@@ -74,6 +76,7 @@ export class Fetch extends FetchResponseBuilder implements SessionFetch {
 
   add(target: PartitionFetch): void {
     this.targets.push(target)
+    this.#isInOrder = false
     if (this.#parked) this.#waitOn(target)
   }
 
@@ -262,6 +265,8 @@ export class Fetch extends FetchResponseBuilder implements SessionFetch {
 
   #round(): Promise<void> | undefined {
     this.beginRound()
+    if (!this.#isInOrder) this.targets.sort(byPlace)
+    this.#isInOrder = true
     return this.#readFrom(0)
   }
 

@@ -36,6 +36,10 @@ export interface FetchPosition {
 
 const NO_EPOCHS: readonly IdentifiedEpoch[] = []
 
+export function byPlace(one: PartitionFetch, other: PartitionFetch): number {
+  return one.place - other.place
+}
+
 /**
  * One partition as requested by one client or follower. It lives as long as its request or, in a
  * fetch session, as long as the session. While the request is parked it is also the link in the
@@ -70,6 +74,8 @@ export class PartitionFetch implements WaitingFetch, IdlePartition {
   sentLogStartOffset = -1
   sentCleanedOffset = -1
 
+  /** The place in the order of its session, which it keeps while it is idle. */
+  place = 0
   /** The partition, which is looked up for the first read, and again if it has been closed. */
   partition: Partition | undefined = undefined
   /** The upper bound of the last read. Records above it have not been looked at yet. */
