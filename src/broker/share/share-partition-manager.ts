@@ -50,6 +50,8 @@ export interface FetchRequest extends AcknowledgeRequest {
   readonly isStrict: boolean
   /** Checked with each request, since ACLs may have changed during the session. */
   readonly mayRead: (topicId: string) => boolean
+  /** Returns the error of a partition that the request does not wait for, or NONE. */
+  readonly errorIfMissing?: (key: ShareKey) => ErrorCode
 }
 
 export interface PartitionAcknowledged extends PartitionId {
@@ -156,8 +158,11 @@ export class SharePartitionManager {
     const allowed: ShareKey[] = []
     const refused: PartitionTaken[] = []
     for (const key of session.inTurn) {
-      if (request.mayRead(key.topicId)) allowed.push(key)
-      else refused.push(refusedTo(key))
+      const errorCode = request.mayRead(key.topicId)
+        ? (request.errorIfMissing?.(key) ?? ErrorCode.NONE)
+        : ErrorCode.TOPIC_AUTHORIZATION_FAILED
+      if (errorCode === ErrorCode.NONE) allowed.push(key)
+      else refused.push({ key, errorCode, errorMessage: null, records: [], acquired: [] })
     }
     if (allowed.length === 0 && refused.length > 0) return refused
     this.#waiting.add(fetch)
@@ -198,11 +203,6 @@ export class SharePartitionManager {
       }),
     )
   }
-}
-
-function refusedTo(key: ShareKey): PartitionTaken {
-  const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-  return { key, errorCode, errorMessage: null, records: [], acquired: [] }
 }
 
 function requireNoRenewal(batches: readonly AcknowledgedBatch[]): void {

@@ -7,13 +7,16 @@ import type { MessageFormat } from '../../replica/fetch/fetch-options.ts'
 import type { PartitionFetched } from '../../replica/fetch/fetch-response-builder.ts'
 import type { FetchContext } from '../../replica/fetch/fetch-sessions.ts'
 import type { PartitionFetch } from '../../replica/fetch/partition-fetch.ts'
+import { lookUp } from '../../replica/fetch/read-partition.ts'
 import { HERE } from '../../replica/fetch/read-replica.ts'
 import type { FollowerIdentity } from '../../replica/replication.ts'
 import { accessOf, splitByAccess, topicName } from '../authorization/authorization.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
 import { departsFor } from '../departs-for.ts'
 import { LeaderHints } from '../leader-hints.ts'
+import { errorIfMissing } from '../missing-partitions.ts'
 import { fetchRefusal } from '../release-refusals.ts'
+import { spacedIfFailing } from '../repeated-fetch-errors.ts'
 import {
   CLOSE_CONNECTION,
   type Handler,
@@ -62,8 +65,12 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     access,
     isInDoubt,
   })
+  const spaced = (result: HandlerResult<'Fetch'>) =>
+    follower === undefined && typeof result === 'object'
+      ? spacedIfFailing(context, request.maxWaitMs, result)
+      : result
   if (typeof fetchContext === 'number') {
-    return { throttleTimeMs: 0, errorCode: fetchContext, sessionId: 0, responses: [] }
+    return spaced({ throttleTimeMs: 0, errorCode: fetchContext, sessionId: 0, responses: [] })
   }
   if (follower !== undefined) context.usage?.exempt()
   const maxBytes = Math.min(
@@ -80,7 +87,9 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     const topics = [...allowed, ...idle].map(({ topic }) => topic)
     context.broker.topicClients.note(context, topics, byId)
   }
-  const reading = new Fetch(context.broker.replicas, context.broker.clock, allowed, {
+  const refusals = refused.map((target) => refusal(target, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
+  const targets = follower === undefined ? withoutMissing(context, allowed, refusals) : allowed
+  const reading = new Fetch(context.broker.replicas, context.broker.clock, targets, {
     maxWaitMs: follower === undefined ? waitMsOf(context, request.maxWaitMs) : request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),
     maxBytes,
@@ -89,18 +98,16 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     rackId: follower === undefined ? request.rackId : '',
     onlyNews: fetchContext.session !== undefined,
     // A fetch that may read none of its partitions is answered at once.
-    session: refused.length === fetchContext.session?.size ? undefined : fetchContext.session,
+    session: refusals.length === fetchContext.session?.size ? undefined : fetchContext.session,
     sendsFiles: context.caller.sendsFiles,
     cutsLastBatch: follower === undefined && !departsFor(context, 'whole batches'),
     messages: context.apiVersion < FIRST_VERSION_WITH_BATCHES ? messagesFor(context) : undefined,
     refusal: fetchRefusal(context, request),
   })
   const fetched = reading.run(context.caller)
-  const refusals = refused.map(refusal)
-  if (fetched instanceof Promise) {
-    return fetched.then((late) => respond(context, fetchContext, withRefusals(late, refusals)))
-  }
-  return respond(context, fetchContext, withRefusals(fetched, refusals))
+  const send = (read: PartitionFetched[] | undefined) =>
+    spaced(respond(context, fetchContext, withRefusals(read, refusals)))
+  return fetched instanceof Promise ? fetched.then(send) : send(fetched)
 }
 
 /** Our services wait as long as they ask, so that idle ones cost no processor time. */
@@ -122,11 +129,25 @@ function mayRead(
   return name === undefined || access.may(Operation.READ, ResourceType.TOPIC, name)
 }
 
-function refusal(target: PartitionFetch): PartitionFetched {
+/** Returns the partitions that exist, and adds the others to `refusals`. */
+function withoutMissing(
+  context: RequestContext,
+  targets: readonly PartitionFetch[],
+  refusals: PartitionFetched[],
+): PartitionFetch[] {
+  return targets.filter((target) => {
+    if (lookUp(context.broker.replicas, target) !== undefined) return true
+    const errorCode = errorIfMissing(context, target.topic, target.byId, target.index)
+    if (errorCode !== ErrorCode.NONE) refusals.push(refusal(target, errorCode))
+    return errorCode === ErrorCode.NONE
+  })
+}
+
+function refusal(target: PartitionFetch, errorCode: ErrorCode): PartitionFetched {
   return {
     target,
     partitionIndex: target.index,
-    errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+    errorCode,
     highWatermark: -1,
     lastStableOffset: -1,
     logStartOffset: -1,

@@ -12,7 +12,9 @@ import type { FetchResponse } from '../../share/share-partition-manager.ts'
 import { accessOf, GROUP, groupRefused, TOPIC, topicName } from '../authorization/authorization.ts'
 import { departsFor } from '../departs-for.ts'
 import { LeaderHints, NO_HINT } from '../leader-hints.ts'
+import { errorIfMissing } from '../missing-partitions.ts'
 import { requireShareMemberId } from '../release-refusals.ts'
+import { spacedIfFailing } from '../repeated-fetch-errors.ts'
 import { CLOSE_CONNECTION, type Handler, type RequestContext } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
@@ -29,6 +31,15 @@ const RECORD_LIMIT = 1
 // 1 has no further effect. batchSize is only a hint, and not used.
 // v2: exact record limit (KIP-1206), acknowledgements that renew the acquisition lock (KIP-1222).
 export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
+  const response = await respond(context, request)
+  if (response === undefined) return CLOSE_CONNECTION
+  return spacedIfFailing(context, request.maxWaitMs, response)
+}
+
+async function respond(
+  context: RequestContext,
+  request: ShareFetchRequest,
+): Promise<ShareFetchResponseDraft | undefined> {
   const { sharePartitionManager } = context.broker
   const groupId = request.groupId ?? ''
   const acquisitionLockTimeoutMs =
@@ -59,10 +70,12 @@ export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
         maxRecords: request.isRenewAck ? 0 : request.maxRecords,
         isStrict: request.shareAcquireMode === RECORD_LIMIT,
         mayRead,
+        errorIfMissing: ({ topicId, partition }) =>
+          errorIfMissing(context, topicId, true, partition),
       },
       context.caller,
     )
-    if (response === undefined) return CLOSE_CONNECTION
+    if (response === undefined) return undefined
     const chunks = response.taken.flatMap(({ records }) => records)
     context.usage?.acquired(chunks.reduce((sum, { length }) => sum + length, 0))
     const isBare = departsFor(context, 'bare share fetches')

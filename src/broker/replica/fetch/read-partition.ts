@@ -8,7 +8,7 @@ import type { FollowerState } from '../leader/follower-state.ts'
 import type { Partition } from '../partition.ts'
 import { answersOtherLog, reportOutOfRange } from './compare-logs.ts'
 import { readMessages } from './down-conversion.ts'
-import type { FetchOptions } from './fetch-options.ts'
+import type { FetchOptions, PartitionDirectory } from './fetch-options.ts'
 import {
   BYTES_PER_READ,
   type FetchResponseBuilder,
@@ -37,7 +37,7 @@ export function readPartition(
   target: PartitionFetch,
 ): Promise<void> | undefined {
   target.quietAtCount = -1
-  const partition = lookUp(fetch, target)
+  const partition = lookUp(fetch.directory, target)
   if (partition === undefined) {
     fetch.addError(target, fetch.directory.absence(target.topic, target.byId, target.index))
     return undefined
@@ -114,9 +114,12 @@ export function readableUpTo(
     : partition.log.writtenOffset
 }
 
-function lookUp(fetch: FetchResponseBuilder, target: PartitionFetch): Partition | undefined {
+export function lookUp(
+  directory: PartitionDirectory,
+  target: PartitionFetch,
+): Partition | undefined {
   if (target.partition === undefined || target.partition.closed) {
-    target.partition = fetch.directory.find(target.topic, target.byId, target.index)
+    target.partition = directory.find(target.topic, target.byId, target.index)
   }
   return target.partition
 }

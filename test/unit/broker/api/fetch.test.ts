@@ -455,7 +455,7 @@ describe('Fetch', () => {
         request([{}], { maxWaitMs: 0 }),
         request([{}], { maxWaitMs: 500, minBytes: 0 }),
         request([], patient),
-        request([{}, { topic: 'nowhere' }], patient),
+        request([{ topic: 'nowhere' }], patient),
         request([{}, { fetchOffset: 7 }], patient),
       ]
       for (const draft of requests) {

@@ -351,6 +351,24 @@ describe('invalid requests', () => {
     expect(partition?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   })
 
+  it('for a partition that does not exist wait for records of the others', async () => {
+    const name = await fresh()
+    const [a, b] = [await join('a', name), await join('b', name)]
+    await a.fetch()
+    const partitions = [{ partitionIndex: 9, acknowledgementBatches: [] }]
+    const waiting = a.connection.send('ShareFetch', 2, {
+      ...{ groupId: name, memberId: 'a', shareSessionEpoch: a.epoch, maxWaitMs: 30_000 },
+      ...{ minBytes: 1, maxBytes: 1_000, maxRecords: 1, batchSize: 1, forgottenTopicsData: [] },
+      topics: [{ topicId: a.topicId, partitions }],
+    })
+    await b.heartbeat(0)
+    await b.produce('one')
+    expect((await waiting).responses[0]?.partitions).toMatchObject([
+      { partitionIndex: 9, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION },
+      { partitionIndex: 0, acquiredRecords: [{ firstOffset: 0 }] },
+    ])
+  })
+
   it('of unknown members, with an old epoch, or for another type of group are refused', async () => {
     const name = await fresh()
     const a = await join('a', name)
