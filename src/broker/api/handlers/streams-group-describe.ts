@@ -28,9 +28,6 @@ export const streamsGroupDescribe: Handler<'StreamsGroupDescribe'> = (context, r
               })),
             },
       members: group.members.map(({ assigned, target, ...member }) => ({
-        // These offsets would show the lag of standby tasks, but no client reports them.
-        taskOffsets: [],
-        taskEndOffsets: [],
         assignment: tasksByRole(assigned),
         targetAssignment: tasksByRole(target),
         isClassic: false,

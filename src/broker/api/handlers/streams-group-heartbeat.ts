@@ -52,20 +52,20 @@ export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
       memberId: '',
       memberEpoch: 0,
       heartbeatIntervalMs: 0,
-      ...(departsFor(context, 'fields beside an error') ? { ...UNUSED, status: null } : UNSET),
+      ...(departsFor(context, 'fields beside an error') ? { ...FIXED, status: null } : UNSET),
     }
     return { throttleTimeMs: 0, errorCode, errorMessage, ...nothing, endpointInformationEpoch: 0 }
   }
 }
 
-/** Kafka 4.4's values for two fields that concern only warm-up tasks, which are not assigned. */
-const UNUSED = { acceptableRecoveryLag: 10_000, taskOffsetIntervalMs: 60_000 }
+/** Kafka 4.4's values. The lag concerns only warm-up tasks, which are not assigned. */
+const FIXED = { acceptableRecoveryLag: 10_000, taskOffsetIntervalMs: 60_000 }
 const UNSET = { acceptableRecoveryLag: -1, taskOffsetIntervalMs: 0, status: [] }
 
 function toldTo({ tasks, endpoints, endpointEpoch, ...response }: StreamsHeartbeatResponse) {
   return {
     ...response,
-    ...UNUSED,
+    ...FIXED,
     ...(tasks === undefined ? {} : tasksByRole(tasks)),
     endpointInformationEpoch: endpointEpoch,
     partitionsByUserEndpoint:

@@ -2,6 +2,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { type Assignment, isSame, sortPartitions } from '../assignment.ts'
 import type { Targets } from '../assignor.ts'
 import { roleOf, subtopologyOf, taskKey, taskName } from './streams-tasks.ts'
+import type { TaskOffset } from './task-offsets.ts'
 
 export interface StreamsAssignorMember {
   readonly memberId: string
@@ -9,6 +10,8 @@ export interface StreamsAssignorMember {
   readonly processId: string
   /** The member's previous target assignment. */
   readonly assigned: Assignment
+  /** The tasks whose state the member has reported. */
+  readonly taskOffsets?: readonly TaskOffset[]
 }
 
 export interface StreamsWork {
@@ -21,9 +24,9 @@ export interface StreamsWork {
 
 /**
  * Assigns each task to one active member, with equal numbers of tasks per member, give or take one.
- * A task stays where it is if possible, or moves to a member that has its state: its standby, or
- * one of the same process. Standbys run on other processes than the active task; with too few
- * processes there are fewer standbys.
+ * A task stays where it is if possible, or moves to a member that has its state: its standby, one
+ * of the same process, or else one of the process that reports the most of it. Standbys run on other
+ * processes than the active task; with too few processes there are fewer standbys.
  */
 export function assignTasks(
   members: readonly StreamsAssignorMember[],
@@ -78,6 +81,8 @@ type Holders = Map<string, Worker[]>
 class WorkerPool {
   readonly #workers: readonly Worker[]
   readonly #before: Readonly<Record<Role, Holders>> = { active: new Map(), standby: new Map() }
+  /** The processes that report the state of each task, by task name, the highest offset first. */
+  readonly #reports = new Map<string, { readonly host: Host; readonly offset: number }[]>()
   readonly hostCount: number
 
   constructor(members: readonly StreamsAssignorMember[]) {
@@ -89,6 +94,7 @@ class WorkerPool {
       host.workers.push(worker)
       this.#remember(worker)
     }
+    for (const reports of this.#reports.values()) reports.sort((a, b) => b.offset - a.offset)
     this.hostCount = hosts.size
     // The first worker of each process, then the second ones, and so on: extra tasks are spread
     // over the processes.
@@ -103,6 +109,10 @@ class WorkerPool {
   }
 
   #remember(worker: Worker): void {
+    const { host } = worker
+    for (const { subtopologyId, partition, offset } of worker.member.taskOffsets ?? []) {
+      getOrMake(this.#reports, taskName(subtopologyId, partition), () => []).push({ host, offset })
+    }
     for (const [key, partitions] of worker.member.assigned) {
       const holders = this.#before[roleOf(key) === 'active' ? 'active' : 'standby']
       for (const partition of partitions) {
@@ -121,12 +131,21 @@ class WorkerPool {
     const had = (which: Role) => (task: Task) => this.#before[which].get(task.name) ?? []
     const neighbours = (task: Task) =>
       [...had(role)(task), ...had(other)(task)].flatMap(({ host }) => host.workers)
-    // Tasks are sorted by partition, so that a worker that loses some keeps some of each
-    // subtopology.
-    let left = [...tasks].sort((one, next) => one.partition - next.partition)
+    const reporters = (count: number) => (task: Task) => {
+      const reports = this.#reports.get(task.name)?.slice(0, count) ?? []
+      return [...new Set(reports.map(({ host }) => host))].flatMap(({ workers }) => workers)
+    }
+    const isNew = ({ member }: Worker) => member.assigned.size === 0
+    const awaited = new Set(tasks.filter((task) => reporters(Infinity)(task).some(isNew)))
+    // A worker that loses tasks first loses those whose state a new member has. Otherwise tasks are
+    // sorted by partition, so that it keeps some of each subtopology.
+    let left = [...tasks].sort(
+      (one, next) =>
+        Number(awaited.has(one)) - Number(awaited.has(next)) || one.partition - next.partition,
+    )
     // Each preference is applied to all tasks before the next: a task that moves must not displace
     // one that could stay.
-    for (const wished of [had(role), had(other), neighbours]) {
+    for (const wished of [had(role), had(other), neighbours, reporters(1), reporters(Infinity)]) {
       left = left.filter((task) => {
         const worker = wished(task).find((one) => quota.allows(one) && canTake(one, task))
         if (worker !== undefined) give(worker, role, task, quota)

@@ -17,6 +17,7 @@ import type {
 } from './streams-records.ts'
 import { roleOf, subtopologyOf, taskKey, taskName } from './streams-tasks.ts'
 import { sourcesOf } from './streams-topics.ts'
+import { TaskOffsets } from './task-offsets.ts'
 
 export type StreamsGroupState = ConsumerGroupState | 'NotReady'
 
@@ -46,8 +47,8 @@ export class StreamsMember extends EpochMember<StreamsMemberFacts, StreamsCurren
 
 /**
  * The state of a streams group (KIP-1071), built from its records. `streams-protocol.ts` implements
- * the rules. Two fields are not stored: `shutdownBy`, and `endpointEpoch`, which tells members
- * whether they have the latest endpoints.
+ * the rules. Three fields are not stored: `shutdownBy`, `offsets`, and `endpointEpoch`, which tells
+ * members whether they have the latest endpoints.
  */
 export class StreamsGroup extends EpochGroup<StreamsMemberFacts, StreamsCurrent, StreamsMember> {
   readonly type = 'streams'
@@ -55,6 +56,7 @@ export class StreamsGroup extends EpochGroup<StreamsMemberFacts, StreamsCurrent,
   readonly usesConsumerProtocol = true
   /** The end of the wait for more members, which begins when an empty group gets its first one. */
   readonly initialDelay: Deadline<GroupRecord>
+  readonly offsets: TaskOffsets
   topology: Topology | undefined
   /** Everything that the targets of the latest epoch depend on. */
   basis: StreamsEpoch = NO_BASIS
@@ -73,6 +75,7 @@ export class StreamsGroup extends EpochGroup<StreamsMemberFacts, StreamsCurrent,
   ) {
     super(groupId, NEW_STREAMS_MEMBER, count)
     this.initialDelay = initialDelay
+    this.offsets = new TaskOffsets(count, this.kept)
     this.endpointEpoch = endpointEpoch
   }
 
@@ -144,6 +147,7 @@ export class StreamsGroup extends EpochGroup<StreamsMemberFacts, StreamsCurrent,
         break
       case 'streams member':
         this.setFacts(record.memberId, record.value, newMember)
+        if (record.value === null) this.offsets.delete(record.memberId)
         if (this.members.size === 0) this.shutdownBy = undefined
         break
       case 'streams target epoch':

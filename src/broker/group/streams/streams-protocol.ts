@@ -40,10 +40,12 @@ import type {
 } from './streams-requests.ts'
 import { taskName, tasksByRole } from './streams-tasks.ts'
 import { planTopics, StatusCode, type StreamsStatus, type TopicPlan } from './streams-topics.ts'
+import type { ReportedOffsets, TaskOffset } from './task-offsets.ts'
 
 interface MemberChange {
   readonly memberId: string
   readonly facts: StreamsMemberFacts
+  readonly offsets: ReportedOffsets
   /** The previous state of the member, or of the static member that it replaces. */
   readonly before: StreamsMember | undefined
   /** True if the member joins, or changes something that targets depend on. */
@@ -162,7 +164,8 @@ export class StreamsProtocol {
       const value = group.target(before.memberId)
       records.push({ type: 'streams target', groupId, memberId, value })
     }
-    const change = { memberId, facts, before, isNew, topology, isDelayed: delayMs > 0 }
+    const offsets = group.offsets.after(memberId, request, topology)
+    const change = { memberId, facts, offsets, before, isNew, topology, isDelayed: delayMs > 0 }
     const { epoch, target } = this.#nextTargets(group, change, records)
     const current = currentOf(before, memberId)
     const owned = member?.owned ?? new OwnedPartitions()
@@ -181,6 +184,7 @@ export class StreamsProtocol {
     if (isMoved) records.push({ type: 'streams current', groupId, memberId, value: next })
     requireStorable(this.#options.host, records, 'the topology')
     group.kept.requireRoom(facts.clientHost, records)
+    group.offsets.set(memberId, facts.clientHost, offsets)
     if (member !== undefined) this.#touch(group, member)
     if (delayMs > 0) this.#delay(group, delayMs)
     if (request.shutdownApplication) group.shutdownBy ??= memberId
@@ -246,7 +250,7 @@ export class StreamsProtocol {
   /** Raises the group epoch if something has changed, and computes its targets if it has none. */
   #nextTargets(
     group: StreamsGroup,
-    { memberId, facts, before, isNew, topology, isDelayed }: MemberChange,
+    { memberId, facts, offsets, before, isNew, topology, isDelayed }: MemberChange,
     records: StreamsRecord[],
   ): { readonly epoch: number; readonly target: Assignment } {
     const { groupId, assignmentEpoch } = group
@@ -267,7 +271,8 @@ export class StreamsProtocol {
     const members = new Map([...group.members].map(([id, member]) => [id, member.facts]))
     if (before !== undefined) members.delete(before.memberId)
     members.set(memberId, facts)
-    const targets = this.#targets(targetOf, members, topology, basis)
+    const stateOf = (id: string) => (id === memberId ? offsets : group.offsets.of(id)).taskOffsets
+    const targets = this.#targets(targetOf, stateOf, members, topology, basis)
     for (const [id, target] of targets) {
       if (target === targetOf(id)) continue
       records.push({ type: 'streams target', groupId, memberId: id, value: target })
@@ -279,6 +284,7 @@ export class StreamsProtocol {
 
   #targets(
     targetOf: (memberId: string) => Assignment,
+    stateOf: (memberId: string) => readonly TaskOffset[],
     members: ReadonlyMap<string, StreamsMemberFacts>,
     topology: Topology,
     { standbyReplicas }: StreamsEpoch,
@@ -291,6 +297,7 @@ export class StreamsProtocol {
         memberId,
         processId,
         assigned: targetOf(memberId),
+        taskOffsets: stateOf(memberId),
       })),
       {
         taskCounts: this.#planOf(topology).taskCounts,
@@ -384,6 +391,7 @@ export class StreamsProtocol {
       memberEpoch: current.memberEpoch,
       assigned: current.assigned,
       target: group.target(memberId),
+      ...group.offsets.of(memberId),
       ...facts,
     }))
     return { groupId, state, epoch, assignmentEpoch, topology, members }

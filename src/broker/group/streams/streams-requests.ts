@@ -2,9 +2,10 @@ import type { Assignment } from '../assignment.ts'
 import type { StreamsGroupState } from './streams-group.ts'
 import type { Endpoint, StreamsMemberFacts, Topology } from './streams-records.ts'
 import type { StreamsStatus } from './streams-topics.ts'
+import type { OffsetReport, ReportedOffsets } from './task-offsets.ts'
 
 /** A StreamsGroupHeartbeat request. Null and undefined fields have not changed. */
-export interface StreamsHeartbeatRequest {
+export interface StreamsHeartbeatRequest extends OffsetReport {
   readonly groupId: string
   readonly memberId: string
   /**
@@ -64,7 +65,7 @@ export interface StreamsGroupDescription {
   readonly members: readonly StreamsMemberDescription[]
 }
 
-export interface StreamsMemberDescription extends StreamsMemberFacts {
+export interface StreamsMemberDescription extends StreamsMemberFacts, ReportedOffsets {
   readonly memberId: string
   readonly memberEpoch: number
   readonly assigned: Assignment

@@ -93,6 +93,8 @@ export class StreamsClient {
       processId: joins ? this.#processId : null,
       userEndpoint: joins && this.#port !== undefined ? { host: 'host', port: this.#port } : null,
       clientTags: joins ? [] : null,
+      taskOffsets: null,
+      taskEndOffsets: null,
       endpointEpoch: this.endpointEpoch,
       shutdownApplication: false,
       ...parts,

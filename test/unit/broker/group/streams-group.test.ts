@@ -361,3 +361,58 @@ describe('a streams group refuses', () => {
     expect(await world.offsets()).toEqual({})
   })
 })
+
+describe('the state that members report', () => {
+  const stateOf = (offset: number, ...partitions: number[]) =>
+    partitions.map((partition) => ({ subtopologyId: '1', partition, offset }))
+  const withState = ({ active }: StreamsClient) => active.filter((name) => name.startsWith('1/'))
+
+  it('brings each task back to the process with most of it, when all start again', async () => {
+    const world = await worldWith(4, { 'group.streams.initial.rebalance.delay.ms': '3000' })
+    const [a, b] = [new StreamsClient(world, 'a'), new StreamsClient(world, 'b')]
+    await a.beat({ taskOffsets: [...stateOf(900, 1, 2), ...stateOf(5, 0, 3)] })
+    await b.beat({ taskOffsets: [...stateOf(900, 0, 3), ...stateOf(5, 1, 2)] })
+    await world.clock.advance(3_000)
+    await settle(a, b)
+    expect(withState(a)).toEqual(['1/1', '1/2'])
+    expect(withState(b)).toEqual(['1/0', '1/3'])
+  })
+
+  it('decides which tasks a process gets that joins later', async () => {
+    const world = await worldWith(4)
+    const [a, b] = [new StreamsClient(world, 'a'), new StreamsClient(world, 'b')]
+    await settle(a)
+    await b.beat({ taskOffsets: stateOf(900, 0, 1) })
+    await settle(a, b)
+    expect(b.active).toHaveLength(4)
+    expect(b.active).toEqual(expect.arrayContaining(['1/0', '1/1']))
+  })
+
+  it('is described until it changes, and takes memory only while the member stays', async () => {
+    const world = await worldWith()
+    const a = new StreamsClient(world, 'a')
+    await settle(a)
+    const usedBytes = () =>
+      world.groups.limits().find(({ key }) => key.includes('group.memory'))?.used
+    const before = usedBytes()
+    const unknown = { subtopologyId: 'x', partition: 0, offset: 1 }
+    await a.beat({ taskOffsets: [...stateOf(7, 0), unknown], taskEndOffsets: stateOf(9, 0) })
+    await a.beat({ taskOffsets: null, taskEndOffsets: stateOf(11, 0) })
+    expect((await world.groups.streams.describe(GROUP))?.members).toMatchObject([
+      { taskOffsets: stateOf(7, 0), taskEndOffsets: stateOf(11, 0) },
+    ])
+    expect(usedBytes()).toBeGreaterThan(before!)
+    await a.beat({ memberEpoch: -1 })
+    await settle(new StreamsClient(world, 'a'))
+    expect(usedBytes()).toBe(before)
+  })
+
+  it('is dropped if it exceeds the memory for groups, and the member stays', async () => {
+    const world = await worldWith(2, { 'ottla.group.memory.max.bytes': '1048576' })
+    const a = new StreamsClient(world, 'a')
+    await a.beat({ taskOffsets: stateOf(1, ...Array(10_000).keys()) })
+    expect((await world.groups.streams.describe(GROUP))?.members).toMatchObject([
+      { taskOffsets: [] },
+    ])
+  })
+})
