@@ -335,6 +335,17 @@ export class GroupCoordinator {
     return listed.flat()
   }
 
+  /** Like `list`, but at once: it may show changes that are still being replicated. */
+  peekList(): GroupListing[] {
+    const { runtime } = this.#topic
+    return runtime.ledPartitions().flatMap((at) => runtime.peek(at, (shard) => shard.list()))
+  }
+
+  /** Reads the shard of a group in the same way. */
+  peek<Value>(groupId: string, read: (shard: GroupCoordinatorShard) => Value): Value {
+    return this.#topic.peek(groupId, read)
+  }
+
   /** Describes a classic group. Returns undefined if there is none with this id. */
   async describe(groupId: string): Promise<GroupDescription | undefined> {
     requireStorableGroupId(groupId)

@@ -1,29 +1,31 @@
-import { errorName } from '#protocol'
+import { errorName, KafkaError } from '#protocol'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { BrokerContext } from '../api/request-context.ts'
-import { unlessRefused } from '../group/unless-refused.ts'
+import type { GroupListing } from '../group/group-listing.ts'
 import { UNCOMMITTED } from '../replica/backlog/backlogs.ts'
 import { counter, type Family, gauge, type Sample } from './exposition.ts'
-import { type GroupMember, membersOf, readersOf } from './group-members.ts'
+import { membersOf, readersOf } from './group-members.ts'
 import { OffsetTable } from './offset-table.ts'
 
 /**
  * Metrics of the groups that this broker coordinates; none while a coordinator is loading, as in
- * ListGroups.
+ * ListGroups. Unlike a request, a scrape does not wait until the coordinator's last writes are
+ * committed, since that takes as long as the slowest follower.
  */
 export async function groupFamilies(broker: BrokerContext): Promise<readonly Family[]> {
   const table = new OffsetTable()
   const members: Sample[] = []
-  const listed = await unlessRefused(broker.groups.list())
+  const listed = unlessMoved(() => broker.groups.peekList())
   if (listed === undefined) return []
   const budget = new TimeBudget(broker.clock)
   for (const group of listed) {
     if (budget.isOver()) await budget.pause()
     const { groupId } = group
     const labels = { consumergroup: groupId }
-    const described = await unlessRefused(membersOf(broker, group))
-    if (described !== undefined) members.push({ value: described.length, labels })
-    await addPositions(broker, groupId, described ?? [], table, budget)
+    const state = unlessMoved(() => stateOf(broker, group))
+    if (state === undefined) continue
+    if (state.members !== undefined) members.push({ value: state.members.length, labels })
+    await addPositions(broker, groupId, state, table, budget)
   }
   const backlog = await broker.backlogs.of(table.positions)
   const { offset, lag, records, seconds } = table.columns(backlog, broker.clock.now())
@@ -53,17 +55,33 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
   ]
 }
 
+/** Returns undefined if the coordinator is loading, or has moved to another broker. */
+function unlessMoved<Value>(read: () => Value): Value | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof KafkaError) return undefined
+    throw error
+  }
+}
+
+function stateOf({ groups, metadata }: BrokerContext, group: GroupListing) {
+  const idOf = (name: string) => metadata.current.topicsByName.get(name)?.topicId
+  return groups.peek(group.groupId, (shard) => ({
+    members: membersOf(shard, metadata, group),
+    since: shard.subscriptionTimes.of(group.groupId),
+    all: shard.offsets.allCommitted(group.groupId, false, idOf),
+  }))
+}
+
 /** Adds the committed offsets of a group, and the other partitions of the topics that it reads. */
 async function addPositions(
-  { groups, metadata }: BrokerContext,
+  { metadata }: BrokerContext,
   groupId: string,
-  members: readonly GroupMember[],
+  { members = [], since, all }: ReturnType<typeof stateOf>,
   table: OffsetTable,
   budget: TimeBudget,
 ): Promise<void> {
-  const since = await unlessRefused(groups.subscribedSince(groupId))
-  const all = await unlessRefused(groups.allCommittedOffsets(groupId))
-  if (since === undefined || all === undefined) return
   const byTopic = new Map(all.map(({ topic, partitions }) => [topic, partitions]))
   for (const topic of new Set([...byTopic.keys(), ...since.keys()])) {
     const sinceMs = since.get(topic)

@@ -1,8 +1,9 @@
-import type { BrokerContext } from '../api/request-context.ts'
 import { readAssignment } from '../group/consumer/embedded-protocol.ts'
+import type { GroupCoordinatorShard } from '../group/group-coordinator-shard.ts'
 import type { GroupListing } from '../group/group-listing.ts'
 import { taskKey } from '../group/streams/streams-tasks.ts'
 import { sourcesOf } from '../group/streams/streams-topics.ts'
+import type { MetadataView } from '../metadata/image.ts'
 import { readerName } from '../replica/backlog/reader-starts.ts'
 
 /** A member of a group of any type. */
@@ -13,14 +14,15 @@ export interface GroupMember {
   partitionsIn(topic: string): readonly number[]
 }
 
-/** Resolves to the members of a group, or to undefined if it is gone. */
-export async function membersOf(
-  { groups, metadata }: BrokerContext,
+/** Returns the members of a group, or undefined if it is gone. */
+export function membersOf(
+  shard: GroupCoordinatorShard,
+  metadata: MetadataView,
   { groupId, type }: GroupListing,
-): Promise<readonly GroupMember[] | undefined> {
+): readonly GroupMember[] | undefined {
   switch (type) {
     case 'classic':
-      return (await groups.describe(groupId))?.members.map((member) => {
+      return shard.describe(groupId)?.members.map((member) => {
         let assigned: ReturnType<typeof readAssignment>
         return memberOf(member, (topic) => {
           assigned ??= readAssignment(member.assignment)
@@ -28,17 +30,17 @@ export async function membersOf(
         })
       })
     case 'consumer':
-      return (await groups.describeConsumer(groupId))?.members.map((member) =>
-        memberOf(member, (topic) =>
-          member.assigned.get(metadata.current.topicsByName.get(topic)?.topicId ?? ''),
-        ),
-      )
+      return shard
+        .describeConsumer(groupId)
+        ?.members.map((member) =>
+          memberOf(member, (topic) =>
+            member.assigned.get(metadata.current.topicsByName.get(topic)?.topicId ?? ''),
+          ),
+        )
     case 'share':
-      return (await groups.shares.describe(groupId))?.members.map((each) =>
-        memberOf(each, () => []),
-      )
+      return shard.share.describe(groupId)?.members.map((each) => memberOf(each, () => []))
     case 'streams': {
-      const group = await groups.streams.describe(groupId)
+      const group = shard.streams.describe(groupId)
       return group?.members.map((member) =>
         memberOf(member, (topic) => {
           const reading = group.topology?.subtopologies.find((one) =>

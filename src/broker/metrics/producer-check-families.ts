@@ -5,11 +5,14 @@ import type { BacklogReport } from '../replica/produce/back-pressure.ts'
 import type { SchemaRefusals } from '../replica/produce/schema-checks.ts'
 import { counter, type Family, gauge } from './exposition.ts'
 
+/** After this time a backlog has its last value, since its coordinator may be stalled or cut off. */
+const BACKLOGS_MS = 500
+
 /** Metrics of the partitions that this node leads, and that validate schemas or limit a backlog. */
 export async function producerCheckFamilies({ replicas }: BrokerContext): Promise<Family[]> {
   const { checks } = replicas
   if (checks === undefined) return []
-  const reports = await checks.backPressure.report(replicas.partitions())
+  const reports = await checks.backPressure.report(replicas.partitions(), BACKLOGS_MS)
   const ofPartitions = (measure: (report: BacklogReport) => number) =>
     reports.map((report) => {
       const { topic, index: partition } = report.partition

@@ -8,6 +8,7 @@ import {
 } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { type Clock, NetworkError } from '../../../env/env.ts'
+import { within } from '../../../env/pause.ts'
 import type { MetadataView } from '../../metadata/image.ts'
 import type { Partition } from '../partition.ts'
 import type { ReplicaManager } from '../replica-manager.ts'
@@ -51,12 +52,16 @@ export interface BacklogsOptions {
 const READ_MS = 2_000
 /** The wait for another broker. Added to `READ_MS`, it is well below Prometheus' 10 s timeout. */
 const ANSWER_MS = 2_000
+/** The wait for a sign of life from a broker that has not answered the last time. */
+const SILENT_MS = 100
 const MAX_POSITIONS_PER_REQUEST = 10_000
 
 /** Tells how far consumers are behind, from this broker's replicas or from other leaders. */
 export class Backlogs {
   readonly #options: BacklogsOptions
   readonly #times: UnreadTimes
+  /** The brokers that have not answered the last time, with the empty request that tests each. */
+  readonly #silent = new Map<number, Promise<void> | undefined>()
 
   constructor(options: BacklogsOptions) {
     this.#options = options
@@ -171,6 +176,8 @@ export class Backlogs {
     { untilMs }: Reading,
   ): Promise<void> {
     const { clock, peer } = this.#options
+    if (this.#silent.has(leaderId)) await within(clock, SILENT_MS, this.#test(leaderId), () => {})
+    if (this.#silent.has(leaderId)) return
     try {
       for (let from = 0; from < all.length; from += MAX_POSITIONS_PER_REQUEST) {
         const rows = all.slice(from, from + MAX_POSITIONS_PER_REQUEST)
@@ -196,7 +203,21 @@ export class Backlogs {
       }
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof KafkaError)) throw error
+      if (error instanceof NetworkError) this.#silent.set(leaderId, this.#silent.get(leaderId))
     }
+  }
+
+  /** Resolves when a silent broker has answered, and is silent no more, or has failed again. */
+  #test(brokerId: number): Promise<void> {
+    const ask = async () => this.#options.peer(brokerId).control({ backlog: {} }, ANSWER_MS)
+    const test =
+      this.#silent.get(brokerId) ??
+      ask().then(
+        () => void this.#silent.delete(brokerId),
+        () => void this.#silent.set(brokerId, undefined),
+      )
+    this.#silent.set(brokerId, test)
+    return test
   }
 }
 

@@ -127,7 +127,7 @@ export class BackPressure {
   }
 
   /** Reports the backlogs of the given partitions that this broker leads and that have a limit. */
-  async report(partitions: Iterable<Partition>): Promise<BacklogReport[]> {
+  async report(partitions: Iterable<Partition>, waitMs = MEASURE_MS): Promise<BacklogReport[]> {
     const watches: Watch[] = []
     for (const partition of partitions) {
       if (partition.isLeader && limitsBacklog(partition.config))
@@ -139,7 +139,7 @@ export class BackPressure {
       if (clock.monotonicMs() < endMs) await this.#measure(watch)
     })
     // Partitions that are not measured in time are reported as they were last measured.
-    await within(clock, MEASURE_MS, measuring, () => undefined)
+    await within(clock, waitMs, measuring, () => undefined)
     const nowMs = clock.monotonicMs()
     return watches.map(({ backlog, hold, heldBatches }) => {
       const { partition, maxBytes, groups = [], holders } = backlog

@@ -1,11 +1,18 @@
 import { describe, expect, it, vi } from 'vitest'
-import { ErrorCode } from '#protocol'
+import {
+  type ControlPeer,
+  decodeControlResponse,
+  ErrorCode,
+  encodeControlResponse,
+} from '#protocol'
 import { OffsetTable } from '../../../../src/broker/metrics/offset-table.ts'
 import { Backlogs } from '../../../../src/broker/replica/backlog/backlogs.ts'
 import { NOTHING_UNREAD } from '../../../../src/broker/replica/backlog/unread-times.ts'
 import { NetworkError } from '../../../../src/env/env.ts'
+import { pause } from '../../../../src/env/pause.ts'
 import { buildMarker } from '../../../../src/records/transaction-marker.ts'
 import { turns } from '../../manual-clock.ts'
+import { watch } from '../../watch.ts'
 import { BROKER_ID, batchOf, World } from '../replica/world.ts'
 
 /** A broker with the topic `t`, of one partition. */
@@ -153,4 +160,32 @@ it('the lag in seconds of a topic is the largest that is known, and never negati
     ['idle', 0],
     ['future', 0],
   ])
+})
+
+it('only the first scrape waits for a leader that is cut off, and it is asked again once it answers', async () => {
+  const world = await World.with({ t: 1 })
+  world.assignReplicas('t', 0, [2])
+  world.moveLeader('t', 0, 2)
+  const { clock, metadata, replicas } = world
+  let isCutOff = true
+  const control: ControlPeer['control'] = async (_, timeoutMs) => {
+    if (!isCutOff)
+      return decodeControlResponse(encodeControlResponse({ backlog: { highWatermarks: [7] } }))
+    await pause(clock, timeoutMs)
+    throw new NetworkError('ETIMEDOUT', 'no answer')
+  }
+  const peer = () => ({ control })
+  const backlogs = new Backlogs({ clock, metadata, replicas, brokerId: BROKER_ID, peer })
+  const endAfter = async (ms: number) => {
+    const positions = { topics: ['t'], partitions: [0], offsets: [0], sinceMs: [], readers: ['r'] }
+    const backlog = watch(backlogs.of(positions))
+    await turns()
+    await clock.advance(ms)
+    return backlog.value?.highWatermarks[0]
+  }
+  expect(await endAfter(4_000)).toBeNaN()
+  expect(await endAfter(100)).toBeNaN()
+  isCutOff = false
+  await clock.advance(2_000)
+  expect(await endAfter(0)).toBe(7)
 })
