@@ -6,6 +6,7 @@ import { AUTHORIZER, createHiddenTopic, createTopics, patientClient, topicNames 
 import { franzGo } from './kafka-rows.ts'
 import { median, pause, processorMs } from './measuring.ts'
 import type { Client, OrderClients, Sent } from './order-clients.ts'
+import { longestWaits } from './outages.ts'
 
 /** Figures by their title, which names the unit. Less is better in each. */
 export type CrowdFigures = Readonly<Record<string, number>>
@@ -50,6 +51,13 @@ export const crowdRows: readonly CrowdRow[] = [
     measure: (subject: Subject) => comeback(subject, Math.round(count * subject.scale)),
   })),
   { name: 'crowd-metadata', nodes: 1, settings: AUTHORIZER, measure: metadataBurst },
+  {
+    name: 'crowd-outages',
+    nodes: 3,
+    settings: { 'min.insync.replicas': '2' },
+    measure: ({ cluster, client, scale }) =>
+      longestWaits(cluster, client, Math.round(5_000 * scale)),
+  },
 ]
 
 export async function measureCrowd(row: CrowdRow, contender: Contender, means: Means) {

@@ -51,7 +51,7 @@ func main() {
 	loads := map[string]func() figures{
 		"history": history, "replay": replay, "by-time": byTime,
 		"bulk": bulk, "live": live, "commits": commits, "transactions": transactions,
-		"round-trips": roundTrips, "comeback": comeback, "metadata": metadataBurst,
+		"round-trips": roundTrips, "comeback": comeback, "metadata": metadataBurst, "steady": steady,
 	}
 	check(json.NewEncoder(os.Stdout).Encode(loads[os.Args[1]]()))
 }
