@@ -45,7 +45,7 @@ export const SETS = {
         'cut-crash,damaged-wal,healing-crash,log-manager,model,open-files,read,truncation,two-disks',
       'broker/metrics': 'metrics,uncommitted-lag',
       'broker/quorum': 'sole-voter-log',
-      'broker/replica': 'back-pressure,delivery-property,fetch-sessions,misplaced-keys,replication',
+      'broker/replica': 'back-pressure,delivery-property,fetch-sessions,misplaced-keys,replication,session-order',
       'broker/server': 'forwarding,limits,node-logins,sasl,secure-cluster,tls',
       'broker/share': 'acquirer,subscribed-records,waiting-dead-letters',
       'broker/tiered': 'local-faults,probe,reading',
@@ -54,7 +54,7 @@ export const SETS = {
       'cli/restore': 'restore-cluster,restore-command',
       'cli/tools':
         'bootstrap-controller,commands,input-records,kafka-admin,produce,reassignment-throttles,sql',
-      'cli/**': 'first-node-down,join,node-down',
+      'cli/**': 'cut-off-node,first-node-down,join,node-down',
       client: 'kafka-client,leases,oauth,share-consumer,transactional-producer',
       config: 'bitnami',
       embed:

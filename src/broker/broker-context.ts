@@ -75,6 +75,7 @@ export function makeBrokerContext(
     topicClients,
     likeRefusals: config.release && new LikeRefusals(config.release.name),
     settingsWatch: node.settingsWatch,
+    reachability: node.reachability,
     telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
     control: [
       metadataLog,

@@ -28,6 +28,11 @@ interface Place {
   readonly endpoint: Endpoint | undefined
 }
 
+export interface UnreachableNode {
+  readonly nodeId: number
+  readonly reason: string
+}
+
 /** How long names are commonly cached, as by the DNS of Kubernetes. */
 const NAME_CACHE_MS = 30_000
 
@@ -42,6 +47,7 @@ export class Reachability {
   /** The nodes that have asked for this one's settings, which each does over a new connection. */
   readonly #describedBy = new Set<number>()
   #lacking: readonly string[] = ['the other nodes have not been asked yet whether they reach it']
+  #trying: Promise<UnreachableNode[]> | undefined
   #startMs: number | undefined
   #timer: Timer | undefined
   #isStopped = false
@@ -66,6 +72,25 @@ export class Reachability {
   /** Says which nodes have not reached this one, and why. It stays empty once all have. */
   get lacking(): readonly string[] {
     return this.#lacking
+  }
+
+  /** Tries a new connection to each broker in service and each voter. Callers share a trial. */
+  unreachableNodes(): Promise<UnreachableNode[]> {
+    const { brokerId, voters } = this.#options
+    const tryAll = async () => {
+      const brokers = this.#others().filter(({ peers }) => peers === this.#options.brokers)
+      const places = [...brokers, ...voters().map(({ id }) => this.#voter(id))]
+      const trials = places
+        .filter(({ nodeId }) => nodeId !== brokerId)
+        .map(async (place) => ({ nodeId: place.nodeId, reason: await this.#whyUnreachable(place) }))
+      return (await Promise.all(trials)).flatMap(({ nodeId, reason }) =>
+        reason === undefined ? [] : { nodeId, reason },
+      )
+    }
+    this.#trying ??= tryAll().finally(() => {
+      this.#trying = undefined
+    })
+    return this.#trying
   }
 
   inspect({ request, senderId, clusterId }: ControlRequest): void {

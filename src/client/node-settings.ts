@@ -20,12 +20,12 @@ export async function describeNodeSettings(
  */
 export async function describeDifferences(
   client: KafkaClient,
-  nodeIds: readonly number[],
+  nodeIds: readonly number[] | Promise<readonly number[]>,
 ): Promise<readonly Difference[]> {
   const resources = [{ resourceType: ResourceType.broker, resourceName: '', configurationKeys: [] }]
   const { results, differences } = await client.withRetries(() =>
     client.send('DescribeConfigs', { resources, includeDifferences: true }),
   )
   for (const result of results) throwIfError(result)
-  return differences ?? differencesOf(await describeNodeSettings(client, nodeIds))
+  return differences ?? differencesOf(await describeNodeSettings(client, await nodeIds))
 }

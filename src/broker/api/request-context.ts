@@ -82,6 +82,9 @@ export interface BrokerContext {
     readonly differences: readonly Difference[]
     compare(): Promise<boolean>
   }
+  readonly reachability?: {
+    unreachableNodes(): Promise<readonly { readonly nodeId: number; readonly reason: string }[]>
+  }
   readonly telemetry: ClientTelemetry
   /** The authorizer, or undefined if none is configured and everything is allowed. */
   readonly authorizer?: Authorizer | undefined

@@ -17,6 +17,7 @@ import {
   describeTopic,
 } from '../../../config/describe.ts'
 import { entriesOfRelease } from '../../../config/like/config-keys.ts'
+import { within } from '../../../env/pause.ts'
 import { requireResourceType } from '../../controller/release-configs.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { describeLoggers, requireThisBroker } from '../broker-loggers.ts'
@@ -35,14 +36,16 @@ type Resource = DescribeConfigsRequest['resources'][number]
 
 /** The limit on results that need nothing stored: repeats, and names that have only defaults. */
 const MAX_EXTRA_BYTES = 12 * 1024 * 1024
+/** The wait for a comparison of settings, as a multiple of the wait for one node. */
+const COMPARISON_SHARE = 1.1
 
 // DescribeConfigs v0–4
 // Returns the effective configs of topics, groups, client metrics subscriptions and this broker,
 // with the source of each value. Clients send requests for a broker's configs to that broker. The
 // broker '' means the dynamic defaults of the whole cluster.
 // v1: source and synonyms (KIP-226) instead of the default flag. v3: types and documentation
-// (KIP-569). v4: flexible, and Ottla's tagged fields for the settings in which nodes differ, and
-// for why this broker's bucket fails.
+// (KIP-569). v4: flexible, and Ottla's tagged fields for the settings in which nodes differ, for
+// why this broker's bucket fails, and for the nodes that it cannot reach.
 export const describeConfigs: Handler<'DescribeConfigs'> = async (context, request) => {
   const drafts = new ConfigDrafts((entry) => entryDraft(entry, context.apiVersion, request))
   const budget = new ResponseBudget('configs')
@@ -68,15 +71,26 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (context, reque
       configs: [],
     }),
   )
-  const { settingsWatch, replicas } = context.broker
+  const { reachability, replicas } = context.broker
   // Authorization has removed the brokers from the request of a client that may not see them.
   const isAllowed = results.some(({ resourceType }) => resourceType === ConfigResourceType.BROKER)
   const failure = request.includeBucketFailure && isAllowed && replicas.remoteLogs?.failure
-  const response = { throttleTimeMs: 0, results, bucketFailure: failure || null }
-  if (request.includeDifferences && isAllowed && settingsWatch && (await settingsWatch.compare())) {
-    return { differences: settingsWatch.differences, ...response }
-  }
-  return response
+  const [differences, unreachableNodes = null] = await Promise.all([
+    request.includeDifferences && isAllowed ? differencesNow(context) : null,
+    request.includeUnreachableNodes && isAllowed ? reachability?.unreachableNodes() : null,
+  ])
+  const bucketFailure = failure || null
+  return { throttleTimeMs: 0, results, bucketFailure, differences, unreachableNodes }
+}
+
+/** Resolves to null if a broker's settings are unknown. The client then asks each node itself. */
+async function differencesNow({ broker: { settingsWatch, clock, config } }: RequestContext) {
+  if (settingsWatch === undefined) return null
+  // A comparison begins when the last one has ended, and both may wait for a node that is cut off.
+  // The result of the last one is then at most seconds old.
+  const limitMs = COMPARISON_SHARE * config.get('controller.quorum.request.timeout.ms')
+  const isComplete = await within(clock, limitMs, settingsWatch.compare(), () => true)
+  return isComplete ? settingsWatch.differences : null
 }
 
 /** Reports whether the resource is a group or subscription for which no config is stored. */

@@ -1,14 +1,18 @@
 import { describeCluster, describeFeatures } from '../../../client/cluster-info.ts'
-import type { KafkaClient, Node } from '../../../client/kafka-client.ts'
 import { lacksController } from '../../../client/quorum.ts'
 import { listTopics } from '../../../client/topics.ts'
 import { bucketFailures } from './bucket-failures.ts'
+import { brokenLinks, underReplicated, unreachable } from './cluster-faults.ts'
 import { differingSettings, singleCopies, tooFewRacks } from './cluster-warnings.ts'
 import type { ClientCommand } from './command.ts'
 import { warnOfGaps } from './gaps.ts'
 import { openPorts } from './open-ports.ts'
 import { facts, sections, table } from './output.ts'
 import { unverifiedTokens } from './unverified-tokens.ts'
+
+/** A node counts as cut off after this share of `default.api.timeout.ms`, which is 2 s by default. */
+const SILENCE_SHARE = 0.4
+const MIN_SILENCE_MS = 1_000
 
 export const command: ClientCommand = {
   examples: [['ottla cluster info -b kafka.example.com:9092', '']],
@@ -25,16 +29,24 @@ export const command: ClientCommand = {
         const { features } = await describeFeatures(client)
         const topics = await listTopics(client)
         const unfenced = brokers.filter(({ isFenced }) => !isFenced)
-        const [failures, isLeaderless] = await Promise.all([
-          unreachable(client, unfenced),
-          lacksController(client),
+        const limitMs = Math.max(SILENCE_SHARE * client.settings.timeoutMs, MIN_SILENCE_MS)
+        const connecting = unreachable(client, unfenced, limitMs)
+        const reached = connecting.then((failed) =>
+          unfenced.map(({ id }) => id).filter((id) => !failed.has(`${id}`)),
+        )
+        // All that may meet a silent node is asked at once. A connection has one request at a time.
+        const [failures, brokerIds, isLeaderless, links, settings] = await Promise.all([
+          connecting,
+          reached,
+          lacksController(client, limitMs),
+          brokenLinks(client, unfenced, limitMs),
+          differingSettings(client.fork(), reached),
         ])
         warnOfGaps(context, 'cannot reach broker', failures)
         if (isLeaderless)
           context.complain(
             'ottla: warning: no controller answers, so leaders and states may be outdated',
           )
-        const brokerIds = unfenced.map(({ id }) => id).filter((id) => !failures.has(`${id}`))
         return sections({
           cluster: facts(clusterId, [
             ['controller', isLeaderless ? null : controllerId],
@@ -51,9 +63,11 @@ export const command: ClientCommand = {
             ]),
             'no brokers',
           ),
+          unreachableNodes: links,
+          underReplicatedPartitions: await underReplicated(client),
           openPorts: await openPorts(client, brokerIds),
           unverifiedTokens: await unverifiedTokens(client, brokerIds),
-          differingSettings: await differingSettings(client, brokerIds),
+          differingSettings: settings,
           bucketFailures: await bucketFailures(client, brokerIds),
           singleCopyTopics: await singleCopies(client, context, brokerIds),
           partitionsInTooFewRacks: await tooFewRacks(
@@ -66,14 +80,4 @@ export const command: ClientCommand = {
       },
     },
   },
-}
-
-/** Resolves to the errors by broker id. Without a controller, nobody fences a dead broker. */
-async function unreachable(client: KafkaClient, brokers: readonly Node[]) {
-  const results = await Promise.allSettled(brokers.map((each) => client.connectTo(each)))
-  return new Map<string, Error>(
-    results.flatMap((it, at) =>
-      it.status === 'rejected' ? [[`${brokers[at]!.id}`, it.reason]] : [],
-    ),
-  )
 }

@@ -20,7 +20,7 @@ const NOTHING: Output = { json: [], text: () => '' }
 /** Shows the cluster-wide settings in which nodes differ. The JSON is null if that is unknown. */
 export async function differingSettings(
   client: KafkaClient,
-  brokerIds: readonly number[],
+  brokerIds: Promise<readonly number[]>,
 ): Promise<Output> {
   try {
     const differences = await describeDifferences(client, brokerIds)
@@ -34,7 +34,7 @@ export async function differingSettings(
   } catch (error) {
     const reason = reasonOf(error)
     if (reason === undefined) throw error
-    if (brokerIds.length < 2) return { ...NOTHING, json: null }
+    if ((await brokerIds).length < 2) return { ...NOTHING, json: null }
     return done(`The settings of the nodes were not compared: ${reason}`, null)
   }
 }
