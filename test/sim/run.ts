@@ -104,7 +104,15 @@ let events = 0
 let idleLooks = 0
 let copiesAgain = 0
 let virtualMs = 0
-const reached = { crashes: 0, powerCuts: 0, replay: 0, afterTruncation: 0, bucket: 0, like: 0 }
+const reached = {
+  crashes: 0,
+  powerCuts: 0,
+  replay: 0,
+  afterTruncation: 0,
+  revoked: 0,
+  bucket: 0,
+  like: 0,
+}
 
 for (let seed = first; seed < first + count; seed++) {
   const durationMs = values.duration === undefined ? {} : { durationMs: Number(values.duration) }
@@ -115,7 +123,9 @@ for (let seed = first; seed < first + count; seed++) {
     ? await simulateServices({ seed, services: ofSeed, ...durationMs })
     : values.cluster
       ? await simulateCluster({ upkeep, crashes, damage, blackouts, ...options })
-      : await (values.links ? simulateLinks : values.restores ? simulateRestores : simulate)(options)
+      : await (values.links ? simulateLinks : values.restores ? simulateRestores : simulate)(
+          options,
+        )
   events += result.events
   idleLooks += result.idleLooks ?? 0
   copiesAgain += result.copiesAgain ?? 0
@@ -126,6 +136,7 @@ for (let seed = first; seed < first + count; seed++) {
   }
   if (result.replays.some(({ bytes }) => bytes > 0)) reached.replay++
   if (result.replays.some((each) => each.bytesAfterTruncation > 0)) reached.afterTruncation++
+  if (result.replays.some((each) => each.revokedEntries > 0)) reached.revoked++
   if (result.tiering?.rangesRead) reached.bucket++
   if (result.settings['ottla.like'] !== undefined) reached.like++
   if (result.broken.length === 0 && count > 1) continue
@@ -140,7 +151,8 @@ console.log(
   `${count} seeds, ${failures} failed; ${events} events (${Math.round(events / seconds)}/s), ` +
     `${Math.round(virtualMs / 1000)} virtual s in ${seconds.toFixed(1)} s; ` +
     `${reached.crashes} crashes, ${reached.powerCuts} of them power cuts; replay restored records ` +
-    `in ${reached.replay} seeds, after a truncation in ${reached.afterTruncation}; ` +
+    `in ${reached.replay} seeds, after a truncation in ${reached.afterTruncation}, ` +
+    `and skipped revoked entries in ${reached.revoked}; ` +
     `records were read from the bucket in ${reached.bucket}; ottla.like was set in ${reached.like}; ` +
     `${copiesAgain} compacted logs were copied again; ${idleLooks} looks at idle partitions`,
 )

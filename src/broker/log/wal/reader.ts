@@ -37,7 +37,11 @@ type ValidFrame = Pages & FrameContent & { readonly revoked: readonly WalEntry[]
 /** A frame, or without `entries` bytes that had been synced and cannot be read. */
 export type WalFrame =
   | ValidFrame
-  | (Pages & { readonly entries: undefined; readonly folders?: undefined })
+  | (Pages & {
+      readonly entries: undefined
+      readonly folders?: undefined
+      readonly revoked?: undefined
+    })
 
 /** Returns the files of a log directory, oldest first. Throws for those of a later release. */
 export function findWalFiles(disk: Disk, directory: string): FoundWalFile[] {

@@ -89,11 +89,13 @@ async function replay(
   const appended = new Set<Log>()
   let replayedBytes = 0
   let damagedBytes = 0
+  let revokedEntries = 0
   let readBytes = 0
   let end = PAGE_BYTES
   let hasGap = false
   const unused: Pages[] = []
-  for await (const { entries, folders, position, sizeBytes } of walFrames(disk, file)) {
+  for await (const { entries, folders, revoked, position, sizeBytes } of walFrames(disk, file)) {
+    revokedEntries += revoked?.length ?? 0
     if (position > end) unused.push({ position: end, sizeBytes: position - end })
     hasGap ||= position > end
     end = position + sizeBytes
@@ -126,6 +128,8 @@ async function replay(
   }
   unused.push(...tornFrameAt(disk, file, end))
   if (replayedBytes > 0) logger.info({ path, replayedBytes }, 'write-ahead log replayed')
+  if (revokedEntries > 0)
+    logger.info({ path, revokedEntries }, 'truncated records are not replayed')
   if (damagedBytes > 0) {
     const message = 'the write-ahead log is damaged: after a power failure, records may be lost'
     logger.error({ path, damagedBytes }, message)
