@@ -70,6 +70,7 @@ export const DROPPED_BY_FACTS: Readonly<Record<string, readonly Release[]>> = {
 export const KEPT = {
   'a client cannot notice it': [
     'fetches without a pause',
+    'gets nothing but errors',
     'A waiting follower learns',
     'A forwarded request waits',
     'A later JoinGroup',
