@@ -12,11 +12,11 @@ import { type Checks, Pipeline } from './harness.ts'
 import { DELETING } from './history.ts'
 import { fails, warning } from './mistakes.ts'
 
-const DIVERGED = /public\.t may have changes that the database has lost/
+export const DIVERGED = /public\.t may have changes that the database has lost/
 const FAILOVER = { 'slot.failover': 'true' }
-const NOISE = `insert into noise select repeat('x', 100) from generate_series(1, 2000)`
+export const NOISE = `insert into noise select repeat('x', 100) from generate_series(1, 2000)`
 
-const harmsOf = ({ notices }: Pipeline) => notices.filter(isHarm).map(({ text }) => text)
+export const harmsOf = ({ notices }: Pipeline) => notices.filter(isHarm).map(({ text }) => text)
 
 async function isFailoverSlot(pipeline: Pipeline): Promise<unknown> {
   const slot = `select failover from pg_replication_slots where slot_name = 'postgres'`
@@ -24,7 +24,7 @@ async function isFailoverSlot(pipeline: Pipeline): Promise<unknown> {
 }
 
 /** Gives a check a source that has sent row 1 from its own server, and a way to add standbys. */
-function onOwnServer(
+export function onOwnServer(
   body: (pipeline: Pipeline, addStandby: () => Promise<Standby>) => Promise<void>,
   config: Record<string, string> = FAILOVER,
 ) {
@@ -70,12 +70,12 @@ async function moveTo(pipeline: Pipeline, promoted: Promise<Postgres>): Promise<
   await pipeline.sql(`${NOISE}; ${NOISE}`)
 }
 
-async function resume(pipeline: Pipeline, changes = {}): Promise<void> {
+export async function resume(pipeline: Pipeline, changes = {}): Promise<void> {
   await pipeline.restart(changes)
   await pipeline.catchUp()
 }
 
-function askForSnapshot(pipeline: Pipeline): void {
+export function askForSnapshot(pipeline: Pipeline): void {
   const { partition, offset } = pipeline.offset!
   pipeline.offset = { partition, offset: withSnapshot(offset, [])! }
 }

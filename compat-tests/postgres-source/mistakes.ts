@@ -95,8 +95,6 @@ export const mistakeChecks: Checks = {
       `select pg_replication_slot_advance('${pipeline.name}', pg_current_wal_lsn())`,
     )
     await fails(pipeline.start(), /ahead of the stored offset/)
-    pipeline.offset = { partition: { server: pipeline.name }, offset: { lsn: 2 ** 50 } }
-    await fails(pipeline.start(), /log ends before the stored offset/)
     await pipeline.sql('insert into t values (3)')
     pipeline.offset = undefined
     await pipeline.start()

@@ -8,6 +8,7 @@ import { historyChecks } from './history.ts'
 import { interruptionChecks } from './interruptions.ts'
 import { mistakeChecks } from './mistakes.ts'
 import { optionChecks } from './options.ts'
+import { restoreChecks } from './restores.ts'
 import { signalChecks } from './signals.ts'
 import { tlsChecks } from './tls.ts'
 import { valueChecks } from './values.ts'
@@ -30,6 +31,7 @@ try {
       ...signalChecks,
       ...tlsChecks,
       ...failoverChecks,
+      ...restoreChecks,
       ...mistakeChecks,
     },
     process.argv[2],

@@ -7,6 +7,7 @@ import {
   mkdtempSync,
   openSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs'
@@ -123,6 +124,20 @@ export class Postgres {
   /** SIGINT is a fast shutdown. After SIGQUIT it recovers as from a crash. */
   async stop(signal: 'SIGINT' | 'SIGQUIT' = 'SIGINT'): Promise<void> {
     if (this.#child?.kill(signal)) await once(this.#child, 'exit')
+  }
+
+  /** Copies its volume, slots included. Resolves to a function that takes it back to the copy. */
+  async snapshot(): Promise<() => Promise<void>> {
+    const [data, copy] = [join(this.#folder, 'data'), join(this.#folder, 'snapshot')]
+    await this.stop()
+    await promisify(execFile)('cp', ['-a', data, copy])
+    await this.start()
+    return async () => {
+      await this.stop('SIGQUIT')
+      rmSync(data, { recursive: true })
+      renameSync(copy, data)
+      await this.start()
+    }
   }
 
   /** The variables with which `psql` and `pgbench` reach it. */

@@ -12,11 +12,22 @@ export type Offset = {
   readonly timeline_lsn?: number
   /** No event shows a transaction that has committed at this position or later. */
   readonly event_lsn?: number
+  readonly last_sent?: LastSent
   readonly transaction?: PartOfTransaction
   /** The progress of an unfinished snapshot. A first one sends changes only for those rows. */
   readonly snapshot?: Snapshot
   /** The incremental snapshots that signals have asked for, until all are read. */
   readonly incremental?: Incremental
+}
+
+/** What a task needs to tell a restore from a crash. It counts only while `to` is `lsn`. */
+export type LastSent = {
+  /** The publication had no transaction that has committed from here up to `to`. */
+  readonly from: number
+  readonly to: number
+  readonly publication: string
+  /** The last transaction that has arrived, whole or in part. `id` has its xid and its time. */
+  readonly commit?: { readonly lsn: number; readonly id: string }
 }
 
 /** How much of the next transaction has been sent. Several changes can share one position. */
@@ -143,6 +154,14 @@ export function isOffset(value: Json): value is Offset {
     timeline: orMissing(isCount),
     timeline_lsn: orMissing(isCount),
     event_lsn: orMissing(isCount),
+    last_sent: orMissing(
+      objectOf({
+        from: isCount,
+        to: isCount,
+        publication: isText,
+        commit: orMissing(objectOf({ lsn: isCount, id: isText })),
+      }),
+    ),
     transaction: orMissing(
       objectOf({
         commit_lsn: isCount,

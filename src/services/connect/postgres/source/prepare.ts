@@ -10,6 +10,7 @@ import type { Progress } from './progress.ts'
 import { findPublication, isNewerThanSlot, preparePublication } from './publication.ts'
 import { adviceOf } from './remedies.ts'
 import { setReplicaIdentities } from './replica-identity.ts'
+import { afterRestore } from './restores.ts'
 import {
   checkServer,
   gapError,
@@ -71,11 +72,7 @@ export async function prepare(
   const stored = storedOffsetOf(settings.prefix, offsets)
   const connection = await sessions.open()
   await sessions.endOthers(connection)
-  let state = await stateOf(connection, settings)
-  for (let round = 0; round < RELEASE_ROUNDS && state.slot?.pid; round++) {
-    await pause(clock, RELEASE_ROUND_MS)
-    state = await stateOf(connection, settings)
-  }
+  let state = await stateOnceReleased(connection, settings, clock)
   checkServer(state, settings, stored === undefined)
   if (settings.snapshotMode === 'initial_only') {
     const willRead = stored === undefined || stored.snapshot !== undefined
@@ -86,7 +83,11 @@ export async function prepare(
   state = await stateOf(replication, settings)
   checkServer(state, settings, stored === undefined)
   const timelines = await readTimelines(replication)
-  const resumed = stored && resumptionOf(stored, timelines, state.slot?.confirmedLsn ?? undefined)
+  let resumed = stored && resumptionOf(stored, timelines, state.slot?.confirmedLsn ?? undefined)
+  if (resumed !== undefined) {
+    resumed = await afterRestore({ sessions, settings, clock }, state, resumed)
+    await stateOnceReleased(connection, settings, clock)
+  }
   const start = await planStart(connection, settings, progress, state, { resumed, hasRun })
   const isWanted = settings.isFailover || (state.slot?.isFailover ?? hadFailoverSlot)
   const isFailover = isWanted && hasFailoverSlots(state)
@@ -95,6 +96,14 @@ export async function prepare(
   const timeline = state.isStandby ? undefined : timelines.at(-1)
   const hasDiverged = resumed?.hasDiverged ?? false
   return { connection, replication, state, hasDiverged, timeline, isFailover, ...start }
+}
+
+async function stateOnceReleased(connection: Connection, settings: Settings, clock: Clock) {
+  for (let round = 0; ; round++) {
+    const state = await stateOf(connection, settings)
+    if (!state.slot?.pid || round === RELEASE_ROUNDS) return state
+    await pause(clock, RELEASE_ROUND_MS)
+  }
 }
 
 /** Decides where the changes begin and whether a snapshot comes first, and sets the tables up. */

@@ -1,10 +1,11 @@
 import pg from 'pg'
-import type { Timer } from '../../../../env/env.ts'
+import type { Clock, Timer } from '../../../../env/env.ts'
 import { RetriableError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 import type { SourceContext } from './context.ts'
 import { CopyReader } from './copy-reader.ts'
 import { decode, lsnText, type Message, statusUpdate } from './pgoutput.ts'
+import type { Settings } from './settings.ts'
 
 const STATUS_INTERVAL_MS = 1_000
 const URGENT_MS = 5
@@ -12,15 +13,20 @@ const SHORTEST_INTERVAL_MS = 20
 /** With this warning, PostgreSQL 18 skips changes from a time without the publication. */
 const SKIPPED_PUBLICATION = '55000'
 
+interface Source extends Partial<Pick<SourceContext, 'history'>> {
+  readonly settings: Settings
+  readonly clock: Clock
+}
+
 /** The stream of a slot. Status updates keep it alive while nobody takes its messages. */
 export class Replication {
-  readonly #source: SourceContext
+  readonly #source: Source
   readonly #connection: Connection
   readonly #reader: CopyReader<Message>
   #storedLsn = 0
   #timer: Timer | undefined
 
-  private constructor(source: SourceContext, connection: Connection, lsn: number) {
+  private constructor(source: Source, connection: Connection, lsn: number) {
     this.#source = source
     this.#connection = connection
     const { slot, publication } = source.settings
@@ -29,7 +35,7 @@ export class Replication {
     const command = `START_REPLICATION SLOT "${slot}" LOGICAL ${lsnText(lsn)} (${options})`
     connection.client.connection.once('replicationStart', () => this.#tick())
     connection.client.on('notice', ({ code }) => {
-      if (code === SKIPPED_PUBLICATION) source.history.gaps.note('interrupted')
+      if (code === SKIPPED_PUBLICATION) source.history?.gaps.note('interrupted')
     })
     connection.client.once('end', () => this.#timer?.cancel())
     this.#reader = new CopyReader(connection, command, (bytes) => {
@@ -40,11 +46,7 @@ export class Replication {
   }
 
   /** Resolves once the slot streams. Transactions that have committed before `lsn` are left out. */
-  static async start(
-    source: SourceContext,
-    connection: Connection,
-    lsn: number,
-  ): Promise<Replication> {
+  static async start(source: Source, connection: Connection, lsn: number): Promise<Replication> {
     const replication = new Replication(source, connection, lsn)
     await replication.#reader.ready()
     return replication

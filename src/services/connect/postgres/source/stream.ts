@@ -4,10 +4,11 @@ import type { CatchUp } from './catch-up.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { type Change, EventBatch, instantOf, type Transaction } from './events.ts'
 import { IncrementalSnapshot } from './incremental/incremental-snapshot.ts'
-import type { Offset, PartOfTransaction, Snapshot } from './offset.ts'
+import type { LastSent, Offset, PartOfTransaction, Snapshot } from './offset.ts'
 import type { Message } from './pgoutput.ts'
 import { Relations } from './relations.ts'
 import type { Replication } from './replication.ts'
+import { type Begin, commitOf, lastSentOf } from './restores.ts'
 import { TransactionMetadata } from './transaction-metadata.ts'
 
 /** An offset without records is stored at most this often. */
@@ -28,6 +29,10 @@ export class ChangeStream {
   #transaction: Transaction | undefined
   /** What was sent of the current transaction, which the server repeats from its start. */
   #sent: PartOfTransaction | undefined
+  /** The last transaction of earlier tasks, that of this one, and where the last has ended. */
+  readonly #earlierCommit: LastSent['commit']
+  #lastBegin: Begin | undefined
+  #quietLsn: number
   #changeLsn = 0
   #changesAtLsn = 0
 
@@ -41,6 +46,16 @@ export class ChangeStream {
     this.#lsn = from.lsn
     this.#previousLsn = from.lsn
     this.#sent = from.transaction
+    const earlier = lastSentOf(from, source.settings)
+    this.#earlierCommit = earlier?.commit
+    this.#quietLsn = earlier?.from ?? from.lsn
+  }
+
+  /** Returns the `last_sent` for an offset at `lsn`, up to which all messages have been taken. */
+  lastSent(lsn: number): LastSent {
+    const commit = this.#lastBegin ? commitOf(this.#lastBegin) : this.#earlierCommit
+    const { publication } = this.#source.settings
+    return { from: this.#quietLsn, to: lsn, publication, ...(commit && { commit }) }
   }
 
   /** Yields batches without end, or to the end of `catchUp`. The next call continues from there. */
@@ -132,6 +147,7 @@ export class ChangeStream {
     switch (message.kind) {
       case 'begin': {
         const { id, lsn: beginLsn, commitLsn, us } = message
+        this.#lastBegin = message
         this.#transaction = {
           id,
           time: instantOf(us),
@@ -152,6 +168,7 @@ export class ChangeStream {
         if (this.#transaction !== undefined) this.#transaction.endLsn = message.endLsn
         this.#transaction = undefined
         this.#previousLsn = message.endLsn
+        this.#quietLsn = message.endLsn
         this.#advance(message.endLsn)
         break
       case 'keepalive':

@@ -76,6 +76,7 @@ class PostgresSource implements SourceTask {
   /** The offset's `event_lsn`, once the changes have begun. */
   #eventLsn: number | undefined
   #replication: Replication | undefined
+  #stream: ChangeStream | undefined
   #interrupt: (() => void) | undefined
   #failure: unknown
 
@@ -141,7 +142,7 @@ class PostgresSource implements SourceTask {
     }
   }
 
-  /** Adds to the offset of a batch what a task needs after a failover. */
+  /** Adds to the offset of a batch what a task needs after a failover or a restore. */
   #sourceOffsetOf(offset: Offset, records: Batch['records']): SourceOffset {
     const { prefix, heartbeatTopic } = this.#source.settings
     if (this.#eventLsn === undefined) return sourceOffsetOf(prefix, offset)
@@ -151,7 +152,8 @@ class PostgresSource implements SourceTask {
       timeline: this.#timeline.id,
       timeline_lsn: this.#timeline.lsn,
     }
-    return sourceOffsetOf(prefix, { event_lsn: this.#eventLsn, ...offset, ...timeline })
+    const sent = this.#stream && { last_sent: this.#stream.lastSent(offset.lsn) }
+    return sourceOffsetOf(prefix, { event_lsn: this.#eventLsn, ...offset, ...timeline, ...sent })
   }
 
   readonly #fail = (error: unknown): void => {
@@ -180,6 +182,7 @@ class PostgresSource implements SourceTask {
     if (stored !== undefined) this.#replication.acknowledge(stored.lsn)
     monitor(source).catch(this.#fail)
     const stream = new ChangeStream(source, catalog, this.#replication, from)
+    this.#stream = stream
     // Without this offset, the next task would take the new slot for one from before a reset.
     if (plan.slotLsn === undefined) {
       yield { records: [], offset: reader ? { snapshot: NOTHING_SENT, ...from } : from }

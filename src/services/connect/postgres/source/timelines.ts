@@ -57,7 +57,7 @@ export function resumptionOf(
   timelines: readonly Timeline[],
   slotLsn: number | undefined,
 ): Resumption {
-  const { timeline, timeline_lsn: beginLsn, transaction, ...rest } = stored
+  const { timeline, timeline_lsn: beginLsn, transaction, last_sent, ...rest } = stored
   const endAt = (at: number) => timelines[at + 1]?.lsn ?? Infinity
   const at = timelines.findIndex(({ id, lsn }, index) => {
     // Without a timeline, it may be on any that the slot has not left. The first skips nothing.
@@ -76,6 +76,7 @@ export function resumptionOf(
     lsn: Math.min(stored.lsn, endLsn),
     event_lsn: Math.min(eventLsn, endLsn),
     ...(transaction && transaction.commit_lsn < endLsn && { transaction }),
+    ...(last_sent && (last_sent.commit?.lsn ?? 0) < endLsn && { last_sent }),
   }
   return { offset, isPromoted: endLsn < Infinity, hasDiverged: eventLsn > endLsn }
 }
