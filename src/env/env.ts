@@ -288,6 +288,8 @@ export interface OutgoingRequest {
   readonly body: Buffer
   /** The limit from the name lookup to the end of the response, by the machine's real clock. */
   readonly timeoutMs: number
+  /** If true, `timeoutMs` begins anew with each part of the response's body. */
+  readonly allowsSlowBody?: boolean | undefined
   /** The limit on the size of the response's body. Beyond it, the connection is closed. */
   readonly maxBytes: number
   /** An interim status that counts as the response. The connection is then closed. */

@@ -172,6 +172,7 @@ class Exchange {
     let bytes = 0
     response.on('data', (chunk: Buffer) => {
       bytes += chunk.length
+      if (this.#request.allowsSlowBody && !this.#isOver) this.#timer.refresh()
       if (bytes <= this.#request.maxBytes) chunks.push(chunk)
       else this.#giveUp(new NetworkError('EMSGSIZE', 'the answer is too large'))
     })

@@ -37,6 +37,7 @@ export async function askRegistry(
     headers: { accept: MEDIA_TYPE, 'content-type': MEDIA_TYPE, ...server.headers },
     body: Buffer.from(body === undefined ? '' : JSON.stringify(body)),
     timeoutMs: TIMEOUT_MS,
+    allowsSlowBody: true,
     maxBytes: server.maxBytes,
   })
 }

@@ -47,6 +47,10 @@ export interface PluginDefinition {
   readonly unsupported?: Readonly<Record<string, Unsupported>>
   /** Keys that are accepted with any value, as they change no result of the Java class either. */
   readonly ignored?: readonly string[]
+  /** Like `ignored`, for timeouts and retries. An outage can show these, so each gets a warning. */
+  readonly ofOutages?: readonly string[]
+  /** Returns more warnings for a valid config whose placeholders are resolved. */
+  warnings?(config: Config): readonly string[]
   /** Checks rules that `keys` cannot express. The config has valid values and defaults. */
   check?(config: Config): readonly Problem[]
   /** A key that has no effect gets a warning in the status, unless it has its default value. */

@@ -29,6 +29,8 @@ export interface TaskContext {
   readonly openStore: OpenObjectStore
   /** Replaces what the status and the metrics show of the task, such as a snapshot's rows. */
   report(progress: JsonObject): void
+  /** Says why a running task makes no progress, or with null that it does again. */
+  heldUp?(reason: string | null): void
 }
 
 /** A source's position, in the form of Connect's REST API. */
@@ -203,6 +205,8 @@ export type StartSink = (context: SinkContext) => Promise<SinkTask>
 export interface ConverterContext extends Pick<TaskContext, 'refuseAddress' | 'signal' | 'logger'> {
   readonly isKey: boolean
   readonly http: Pick<Http, 'client'>
+  /** With this, a converter watches whether the schemas that it has cached stay valid. */
+  readonly task?: { readonly clock: Clock; restart(reason: string): void }
 }
 
 /** Both methods fail with `DataError`, and return a promise only to ask a registry. */

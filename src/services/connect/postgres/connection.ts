@@ -1,4 +1,6 @@
 import pg from 'pg'
+import { countWithNoun } from '../../../base/plural.ts'
+import { SerialQueue } from '../../../base/serial-queue.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { driverSocket } from '../../../env/node/driver-socket.ts'
 import { ConnectError, RetriableError } from '../errors.ts'
@@ -6,11 +8,12 @@ import type { TaskContext } from '../plugins/task.ts'
 import { requireChannelBinding } from './channel-binding.ts'
 import { explainError, NO_TLS, sqlStateOf } from './failures.ts'
 import type { Server } from './server.ts'
+import { type Finding, SilenceWatch } from './silence-watch.ts'
 import { type TlsOptions, tlsOptionsOf } from './tls-options.ts'
 
 export type ConnectionContext = Pick<
   TaskContext,
-  'name' | 'clock' | 'signal' | 'refuseAddress' | 'openStore'
+  'name' | 'clock' | 'signal' | 'refuseAddress' | 'openStore' | 'heldUp'
 >
 
 export interface ConnectionOptions {
@@ -19,6 +22,13 @@ export interface ConnectionOptions {
   /** True sends queries without waiting for earlier answers. COPY is then not possible. */
   readonly isPipelined?: boolean
   readonly settings?: ServerSettings
+  /** True gives a notice while a statement takes long on a live server. */
+  readonly tellsOfWork?: boolean
+}
+
+interface LoginOptions extends ConnectionOptions {
+  /** Set for a connection that only looks for a silent session, at that session's address. */
+  readonly probe?: { readonly address: string; readonly sockets: Socket[] }
 }
 
 /** Settings of PostgreSQL. Those that are undefined, or unknown to the server, are left out. */
@@ -27,7 +37,9 @@ type ServerSettings = Readonly<Record<string, string | undefined>>
 /** Every value is in the text form of the server. */
 export type TextRow = Readonly<Record<string, string | null>>
 
-const LOGIN_TIMEOUT_MS = 30_000
+const LOGIN_SECONDS = 30
+/** The time for the first byte from one of several hosts, and for a whole probe. */
+const ANSWER_SECONDS = 10
 const GOODBYE_TIMEOUT_MS = 1_000
 
 /** These settings fix the text of values, whatever the server, database or role has set. */
@@ -45,6 +57,9 @@ const SESSION = {
   tcp_keepalives_count: '3',
 }
 
+type Socket = Awaited<ReturnType<typeof driverSocket>>
+
+const OWN_NAME = `select pg_catalog.current_setting('application_name') as name`
 const AS_TEXT = { getTypeParser: () => (text: string) => text }
 
 /**
@@ -62,8 +77,10 @@ export class Connection {
   /** Behind a pooler, the query that gives a transaction its settings. */
   #localSettings: string | undefined
   #isInTransaction = false
-  /** The last statement that has got a transaction of its own. This promise never rejects. */
-  #turn: Promise<unknown> = Promise.resolve()
+  /** The statements that each get a transaction of their own. */
+  readonly #turns = new SerialQueue()
+  /** Undefined during the login, which has a deadline. */
+  #watch: SilenceWatch | undefined
 
   constructor(context: ConnectionContext, server: Server, client: Client) {
     this.client = client
@@ -80,19 +97,42 @@ export class Connection {
     return this.#localSettings !== undefined
   }
 
+  get socket(): Socket {
+    // The driver's types have a plain stream here, which is ours or its wrapper for TLS.
+    return this.client.connection.stream as Socket
+  }
+
   /** Makes the settings apply to all later statements, and to no other client. */
-  async configure(settings: ServerSettings, isReplication: boolean): Promise<void> {
-    if (isReplication) {
-      // No pooler shares a session for replication. This fails if it has opened an ordinary one.
-      await this.query('IDENTIFY_SYSTEM')
-    } else {
-      // A pooler makes up the process id that it tells a client at the login.
-      const [session] = await this.query('select pg_catalog.pg_backend_pid() as pid')
-      const isOwn = Number(session?.['pid']) === this.client.processID
-      if (!isOwn) this.#localSettings = settingsQuery(settings, true)
-    }
-    // Behind a pooler this only tries them, so that a refusal comes before any change.
-    await this.query(this.isPooled ? 'select' : settingsQuery(settings, false))
+  async configure(settings: ServerSettings, options: ConnectionOptions): Promise<void> {
+    // No pooler shares a session for replication. This fails if it has opened an ordinary one.
+    if (options.isReplication) await this.query('IDENTIFY_SYSTEM')
+    // A pooler makes up the process id that it tells a client at the login.
+    const [session] = await this.query('select pg_catalog.pg_backend_pid() as pid')
+    const pid = Number(session?.['pid'])
+    if (!options.isReplication && pid !== this.client.processID)
+      this.#localSettings = settingsQuery(settings, true)
+    // Behind a pooler this tries the settings, so that a refusal comes before any change.
+    const [own] = await this.query(this.isPooled ? OWN_NAME : settingsQuery(settings, false))
+    const name = pg.escapeLiteral(own?.['name'] ?? '')
+    const byName = `application_name = ${name} and backend_type = 'client backend'`
+    const condition = this.isPooled ? byName : `pid = ${pid}`
+    const { server, socket } = this
+    const { remoteAddress: address = server.host } = socket
+    this.#watch = new SilenceWatch({
+      clock: this.#context.clock,
+      name: `PostgreSQL at ${server.host}:${server.port}`,
+      socketTimeoutSeconds: server.timeouts?.socket,
+      tellsOfWork: options.tellsOfWork ?? false,
+      traffic: () => socket,
+      probe: () => findSession(this.#context, server, address, condition),
+      heldUp: (reason) => this.#context.heldUp?.(reason),
+      cut: (reason) => socket.destroy(new Error(reason)),
+    })
+  }
+
+  /** Runs `ask`, which waits for the server. If that is dead, the connection is cut. */
+  watched<Result>(ask: () => Promise<Result>): Promise<Result> {
+    return this.#watch ? this.#watch.during(ask) : ask()
   }
 
   /** Begins a transaction. `modes` may end with a statement that must come before any query. */
@@ -116,14 +156,12 @@ export class Connection {
   /** Runs a query and returns the driver's whole result, which has the count of rows. */
   run(query: pg.QueryConfig): Promise<pg.QueryResult> {
     if (!this.isPooled || this.#isInTransaction) return this.#send(query)
-    const result = this.#turn.then(async () => {
+    return this.#turns.run(async () => {
       await this.#begin('isolation level read committed')
       const answer = await this.#send(query).catch(this.#rollBack)
       await this.#send({ text: 'commit' })
       return answer
     })
-    this.#turn = Promise.allSettled([result])
-    return result
   }
 
   explain(error: unknown): ConnectError {
@@ -139,7 +177,7 @@ export class Connection {
 
   /** Cuts the connection, so that queries in progress reject with `RetriableError`. */
   readonly destroy = (): void => {
-    this.client.connection.stream.destroy()
+    this.socket.destroy()
   }
 
   #begin(modes: string): Promise<unknown> {
@@ -154,7 +192,7 @@ export class Connection {
 
   async #send(query: pg.QueryConfig): Promise<pg.QueryResult> {
     try {
-      return await this.client.query(query)
+      return await this.watched(() => this.client.query(query))
     } catch (error) {
       throw this.explain(error)
     }
@@ -169,10 +207,12 @@ export async function connect(
 ): Promise<Connection> {
   if (server.otherHosts.length === 0) return connectToHost(context, server, options)
   const reasons: string[] = []
+  const timeouts = { connect: ANSWER_SECONDS, ...server.timeouts }
   for (const { host, port } of [server, ...server.otherHosts]) {
     let connection: Connection | undefined
     try {
-      connection = await connectToHost(context, { ...server, host, port, otherHosts: [] }, options)
+      const one = { ...server, host, port, otherHosts: [], timeouts }
+      connection = await connectToHost(context, one, options)
       const [row] = await connection.query('select pg_catalog.pg_is_in_recovery() as standby')
       if (row?.['standby'] === 'f') return connection
       reasons.push(`PostgreSQL at ${host}:${port} is a standby`)
@@ -186,10 +226,40 @@ export async function connect(
   throw new RetriableError(`No host of ${server.keys.host} is a primary. ${reasons.join('. ')}`)
 }
 
+/** Asks over a new connection what the sessions do that meet this SQL `condition`. */
+async function findSession(
+  context: ConnectionContext,
+  server: Server,
+  address: string,
+  condition: string,
+): Promise<Finding> {
+  const ending = new AbortController()
+  const timer = context.clock.after(ANSWER_SECONDS * 1_000, () => ending.abort())
+  const probe = { address, sockets: [] as Socket[] }
+  // Even a pooler without a free connection answers a request for TLS at once.
+  const isPlain = server.sslMode === 'disable' || server.sslMode === 'allow'
+  const files = { rootCertificate: undefined, certificate: undefined, key: undefined }
+  const asked: Server = { ...server, timeouts: {}, ...(isPlain && { sslMode: 'prefer', ...files }) }
+  let connection: Connection | undefined
+  try {
+    connection = await connectToHost({ ...context, signal: ending.signal }, asked, { probe })
+    const rows = await connection.query(`select wait_event from pg_catalog.pg_stat_activity
+      where ${condition} and pid <> pg_catalog.pg_backend_pid()`)
+    if (rows.length === 0) return 'gone'
+    const isIdle = rows.every((row) => /^Client(Read|Write)$/.test(row['wait_event'] ?? ''))
+    return isIdle ? 'idle' : 'working'
+  } catch {
+    return probe.sockets[0]?.bytesRead === 0 ? 'no answer' : 'unknown'
+  } finally {
+    timer.cancel()
+    await connection?.close()
+  }
+}
+
 async function connectToHost(
   context: ConnectionContext,
   server: Server,
-  options: ConnectionOptions,
+  options: LoginOptions,
 ): Promise<Connection> {
   const { sslMode } = server
   const tls = sslMode === 'disable' ? false : await tlsOptionsOf(context, server)
@@ -216,10 +286,12 @@ function refusesThatWay(error: unknown): boolean {
 async function logIn(
   context: ConnectionContext,
   server: Server,
-  { isReplication = false, isPipelined = false, settings }: ConnectionOptions,
+  options: LoginOptions,
   ssl: TlsOptions | false,
 ): Promise<Connection> {
-  const socket = await socketFor(context, server)
+  const { isReplication = false, isPipelined = false, settings, probe } = options
+  const socket = await socketFor(context, server, probe?.address)
+  probe?.sockets.push(socket)
   if (context.signal.aborted) throw new RetriableError('The task is ending')
   const startup = {
     user: server.user,
@@ -247,29 +319,33 @@ async function logIn(
   })
   if (server.channelBinding === 'require') requireChannelBinding(client, server.keys.host)
   const connection = new Connection(context, server, client)
-  const timer = context.clock.after(LOGIN_TIMEOUT_MS, () => {
-    socket.destroy(new Error(`no answer in ${LOGIN_TIMEOUT_MS / 1000} seconds`))
-  })
+  const limit = (seconds: number, isLate: () => boolean) =>
+    context.clock.after(seconds * 1_000, () => {
+      if (isLate()) socket.destroy(new Error(`no answer in ${countWithNoun(seconds, 'second')}`))
+    })
+  const { connect: first, login = Math.max(first ?? 0, LOGIN_SECONDS) } = server.timeouts ?? {}
+  const timers = [limit(first ?? login, () => socket.bytesRead === 0), limit(login, () => true)]
   try {
     await client.connect()
+    if (probe) return connection
     // As a parameter of the login, the name would stay on the idle sessions of a pooler.
     const application_name = `ottla ${context.name}`.replace(/[^ -~]/g, '?')
-    await connection.configure({ application_name, ...SESSION, ...settings }, isReplication)
+    await connection.configure({ application_name, ...SESSION, ...settings }, options)
     return connection
   } catch (error) {
     const failure = connection.explain(error)
     connection.destroy()
     throw failure
   } finally {
-    timer.cancel()
+    for (const timer of timers) timer.cancel()
   }
 }
 
-async function socketFor(context: ConnectionContext, server: Server) {
+async function socketFor(context: ConnectionContext, server: Server, dialled = server.host) {
   const { host, keys } = server
   if (host === '' || host.startsWith('/')) throw new ConnectError(`${keys.host} must name a host`)
   try {
-    return await driverSocket(host, (address) => context.refuseAddress(host, address))
+    return await driverSocket(dialled, (address) => context.refuseAddress(host, address))
   } catch (error) {
     if (error instanceof NetworkError && error.code === 'EACCES') {
       throw new ConnectError(`${keys.host}: ${error.message}`)

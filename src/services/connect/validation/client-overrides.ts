@@ -21,38 +21,27 @@ export const OF_CONSUMER: readonly ConfigKey[] = [
 ]
 
 const OF_CONNECTIONS = [
-  'request.timeout.ms',
-  'retry.backoff.*',
-  'reconnect.backoff.*',
   'connections.max.idle.ms',
-  'socket.connection.setup.*',
   'metadata.max.*',
   'send.buffer.bytes',
   'receive.buffer.bytes',
 ]
 const TUNING = {
   producer: [
-    // These four keys are ignored: records are always written once, to all in-sync replicas.
+    // These three keys are ignored: records are always written once, to all in-sync replicas.
     'acks',
     'enable.idempotence',
-    'retries',
     'max.in.flight.requests.per.connection',
     'batch.size',
     'linger.ms',
     'buffer.memory',
-    'max.block.ms',
-    'delivery.timeout.ms',
   ],
   consumer: [
     'max.poll.records',
-    'max.poll.interval.ms',
     'fetch.min.bytes',
     'fetch.max.bytes',
     'fetch.max.wait.ms',
     'max.partition.fetch.bytes',
-    'session.timeout.ms',
-    'heartbeat.interval.ms',
-    'default.api.timeout.ms',
     'partition.assignment.strategy',
     'group.protocol',
   ],
@@ -61,6 +50,22 @@ const TUNING = {
 /** The overrides that are ignored, since they change neither which records move nor where. */
 export const TUNING_OVERRIDES = Object.entries(TUNING).flatMap(([client, names]) =>
   [...names, ...OF_CONNECTIONS].map((name) => `${client}.override.${name}`),
+)
+
+const OF_FAILED_CONNECTIONS = [
+  ...['request.timeout.ms', 'retry.backoff.*', 'reconnect.backoff.*'],
+  'socket.connection.setup.*',
+]
+
+/** The overrides for timeouts and retries, which are ignored with a warning. */
+export const OVERRIDES_OF_OUTAGES = Object.entries({
+  producer: ['retries', 'max.block.ms', 'delivery.timeout.ms'],
+  consumer: [
+    ...['max.poll.interval.ms', 'session.timeout.ms', 'heartbeat.interval.ms'],
+    'default.api.timeout.ms',
+  ],
+}).flatMap(([client, names]) =>
+  [...names, ...OF_FAILED_CONNECTIONS].map((name) => `${client}.override.${name}`),
 )
 
 const OWN_CLIENT = { advice: 'a connector uses the connection and the settings of its worker' }

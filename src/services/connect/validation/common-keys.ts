@@ -11,11 +11,15 @@ import { key } from '../plugins/key.ts'
 import {
   OF_CONSUMER,
   OF_PRODUCER,
+  OVERRIDES_OF_OUTAGES,
   REFUSED_OVERRIDES,
   TUNING_OVERRIDES,
 } from './client-overrides.ts'
 
-export type KeySet = Pick<PluginDefinition, 'keys' | 'unsupported' | 'ignored' | 'withoutEffect'>
+export type KeySet = Pick<
+  PluginDefinition,
+  'keys' | 'unsupported' | 'ignored' | 'ofOutages' | 'withoutEffect'
+>
 
 const OF_ALL: readonly ConfigKey[] = [
   { name: 'name', type: 'STRING', documentation: 'Unique among the connectors of the cluster.' },
@@ -101,6 +105,7 @@ export const COMMON_KEYS: Readonly<Record<ConnectorDefinition['type'] | 'unknown
   source: {
     keys: [...OF_ALL, ...OF_SOURCES],
     ignored: IGNORED,
+    ofOutages: OVERRIDES_OF_OUTAGES,
     withoutEffect,
     unsupported: {
       'topic.creation.enable': { only: 'true' },
@@ -114,6 +119,7 @@ export const COMMON_KEYS: Readonly<Record<ConnectorDefinition['type'] | 'unknown
   sink: {
     keys: [...OF_ALL, ...OF_SINKS],
     ignored: IGNORED,
+    ofOutages: OVERRIDES_OF_OUTAGES,
     withoutEffect,
     unsupported: UNSUPPORTED,
   },

@@ -38,6 +38,8 @@ export interface ParsedKeys {
 
 /** Hints are limited because each compares a key with all known ones, on the event loop. */
 const MAX_HINTS = 20
+const OWN_RETRIES =
+  'in an outage, a task has timeouts of its own, and starts again without limit (docs/reference/limits.md)'
 
 export function readKeys(section: Section): ParsedKeys {
   const { prefix, given, definition, common, isResolved, budget } = section
@@ -98,6 +100,12 @@ export function readKeys(section: Section): ParsedKeys {
         )
         .map((name) => `${prefix}${name} has no effect ${cause}`),
     )
+  const ofOutages = [common, definition].flatMap((each) => each?.ofOutages ?? [])
+  for (const name of given.keys()) {
+    if (ofOutages.some((pattern) => matchesWildcard(pattern, name)))
+      warnings.push(`${shortenText(prefix + name)} has no effect: ${OWN_RETRIES}`)
+  }
+  if (isResolved && problems.length === 0) warnings.push(...(definition?.warnings?.(config) ?? []))
   return { config, keys: named, problems, warnings }
 }
 
@@ -117,8 +125,9 @@ function refusalOf(
   // JSON has no comments, so people write them as keys.
   if (definition === undefined || name.startsWith('_comment')) return undefined
   const full = shortenText(prefix + name)
-  for (const { ignored = [], unsupported = {} } of [definition, common]) {
-    if (ignored.some((pattern) => matchesWildcard(pattern, name))) return undefined
+  for (const { ignored = [], ofOutages = [], unsupported = {} } of [definition, common]) {
+    if ([...ignored, ...ofOutages].some((pattern) => matchesWildcard(pattern, name)))
+      return undefined
     const rule = ruleFor(name, unsupported)
     if (rule === undefined) continue
     const { only, advice } = rule

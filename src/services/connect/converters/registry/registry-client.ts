@@ -13,6 +13,7 @@ import {
 import { ConnectError, DataError, RetriableError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
 import type { ConverterContext } from '../../plugins/task.ts'
+import { IdWatch } from './id-watch.ts'
 import { registryUrls } from './urls.ts'
 
 export interface RegisteredSchema {
@@ -30,10 +31,22 @@ export class RegistryClient {
   /** `key.converter` or `value.converter`, for messages. */
   readonly setting: string
   #servers: readonly RegistryServer[]
+  readonly #watch: IdWatch | undefined
 
-  private constructor(setting: string, servers: readonly RegistryServer[]) {
+  private constructor(
+    setting: string,
+    servers: readonly RegistryServer[],
+    { signal, logger, task }: ConverterContext,
+  ) {
     this.setting = setting
     this.#servers = servers
+    this.#watch =
+      task &&
+      new IdWatch(task.clock, signal, (id) => {
+        const text = `the schema registry of ${setting} no longer has the schema that had the id ${id}, as after a restore. Records with the ids that it has lost may be read with a wrong schema, or not at all.`
+        logger.warn({ kind: 'wrong-values' }, text)
+        task.restart(text)
+      })
   }
 
   static async open(
@@ -52,15 +65,16 @@ export class RegistryClient {
       context.signal.addEventListener('abort', () => http.close(), { once: true })
       return { http, base: baseOf(url), headers: login(url, config), maxBytes: MAX_ANSWER_BYTES }
     })
-    return new RegistryClient(setting, await Promise.all(servers))
+    return new RegistryClient(setting, await Promise.all(servers), context)
   }
 
   /** The subject tells a registry with contexts where to look. */
   async byId(id: number, subject: string): Promise<RegisteredSchema> {
-    const path = `/schemas/ids/${id}`
-    const found =
-      (await this.#ask(`${path}?subject=${encodeURIComponent(subject)}`)) ?? (await this.#ask(path))
-    if (found !== undefined) return this.#withReferences(id, found)
+    const found = await this.#withId(id, subject)
+    if (found !== undefined) {
+      this.#use(id, subject, this.#textIn(found))
+      return this.#withReferences(id, found)
+    }
     throw new DataError(
       `the registry has no schema ${id}. ${this.setting}.schema.registry.url must name the registry that the producer used.`,
     )
@@ -68,6 +82,7 @@ export class RegistryClient {
 
   async latest(subject: string): Promise<RegisteredSchema | undefined> {
     const found = await this.#ask(`${subjectPath(subject)}/versions/latest`)
+    if (found !== undefined) this.#use(this.#idIn(found), subject)
     return found && this.#withReferences(this.#idIn(found), found)
   }
 
@@ -80,7 +95,18 @@ export class RegistryClient {
   ): Promise<number | undefined> {
     const path = `${subjectPath(subject)}${registers ? '/versions' : ''}?normalize=${normalizes}`
     const found = await this.#ask(path, { schema, ...(schemaType && { schemaType }) })
+    if (found !== undefined) this.#use(this.#idIn(found), subject)
     return found && this.#idIn(found)
+  }
+
+  async #withId(id: number, subject: string): Promise<JsonObject | undefined> {
+    const path = `/schemas/ids/${id}`
+    return (await this.#ask(`${path}?subject=${encodeURIComponent(subject)}`)) ?? this.#ask(path)
+  }
+
+  #use(id: number, subject: string, text?: string): void {
+    const lookUp = () => this.#withId(id, subject).then((found) => found && this.#textIn(found))
+    this.#watch?.use(id, lookUp, text)
   }
 
   async #withReferences(id: number, found: JsonObject): Promise<RegisteredSchema> {

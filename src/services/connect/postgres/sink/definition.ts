@@ -3,7 +3,7 @@
 import type { ConfigKey, ConnectorDefinition } from '../../plugins/definition.ts'
 import { choice, flag, key, optional } from '../../plugins/key.ts'
 import { INSERT_MODES, KEY_MODES, SAME_TYPES } from './options.ts'
-import { check, locations } from './rules.ts'
+import { check, locations, warnings } from './rules.ts'
 
 const USER = 'The role that logs in, unless connection.url names one.'
 const NAME_FORMAT = `The table or schema.table, with \${topic} (the default) and \${source.FIELD}.`
@@ -71,10 +71,13 @@ export const postgresSink: ConnectorDefinition = {
     optional('pk.mode', 'STRING', OF_CONFLUENT),
     optional('pk.fields', 'LIST', OF_CONFLUENT),
   ],
-  // These keys tune pools and retries. The sink has one connection, and retries without limit.
+  ofOutages: [
+    ...['connection.restart.on.errors', 'connection.pool.timeout'],
+    ...['flush.max.retries', 'flush.retry.delay.ms'],
+  ],
+  // These keys tune pools and statements. The sink has one connection.
   ignored: [
-    ...['connection.pool.*', 'connection.provider', 'connection.restart.on.errors'],
-    ...['flush.max.retries', 'flush.retry.delay.ms', 'use.reduction.buffer'],
+    ...['connection.pool.*', 'connection.provider', 'use.reduction.buffer'],
     ...['dialect.postgres.unnest.insert.enabled', 'dialect.postgres.postgis.schema'],
   ],
   unsupported: {
@@ -92,6 +95,7 @@ export const postgresSink: ConnectorDefinition = {
     'connection.user': { advice: 'this class calls it connection.username' },
   },
   check,
+  warnings,
   locations,
 }
 
@@ -110,8 +114,8 @@ export const confluentPostgresSink: ConnectorDefinition = {
     optional('fields.whitelist', 'LIST', INCLUDED),
     optional('db.timezone', 'STRING', ZONE),
   ],
+  ofOutages: ['connection.attempts', 'connection.backoff.ms', 'max.retries', 'retry.backoff.ms'],
   ignored: [
-    ...['connection.attempts', 'connection.backoff.ms', 'max.retries', 'retry.backoff.ms'],
     'table.types',
     // These keys tune the JDBC source, and are often copied from its config.
     ...['poll.interval.ms', 'batch.max.rows'],
@@ -125,5 +129,6 @@ export const confluentPostgresSink: ConnectorDefinition = {
     'connection.username': { advice: 'this class calls it connection.user' },
   },
   check,
+  warnings,
   locations,
 }

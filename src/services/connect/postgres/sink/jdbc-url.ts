@@ -15,6 +15,8 @@ export interface Login {
   readonly server: Server
   /** The PostgreSQL settings of the session, such as `search_path`. */
   readonly settings: Readonly<Record<string, string>>
+  /** Names each parameter that is not obeyed, although an outage can show that. */
+  readonly warnings: readonly string[]
 }
 
 const URL_KEY = 'connection.url'
@@ -25,16 +27,27 @@ const NON_VALIDATING = 'org.postgresql.ssl.NonValidatingFactory'
 const USED = [
   ...['user', 'password', 'currentSchema', 'options', 'ApplicationName'],
   ...['ssl', 'sslmode', 'sslfactory', 'sslrootcert', 'sslcert', 'sslkey', 'sslpassword'],
-  ...['channelBinding', 'channel_binding'],
+  ...['channelBinding', 'channel_binding', 'connectTimeout', 'loginTimeout', 'socketTimeout'],
 ]
 /** These parameters tune the Java driver, and change no result. */
 const IGNORED = [
   ...['stringtype', 'reWriteBatchedInserts', 'prepareThreshold', 'binaryTransfer', 'loggerLevel'],
-  ...['connectTimeout', 'socketTimeout', 'loginTimeout', 'tcpKeepAlive', 'defaultRowFetchSize'],
-  'assumeMinServerVersion',
-  // Only a primary can be written to.
-  ...['targetServerType', 'target_session_attrs', 'loadBalanceHosts', 'hostRecheckSeconds'],
+  ...['defaultRowFetchSize', 'assumeMinServerVersion'],
 ]
+/** Up to a week and a half, which a timer can hold. 0 stands for the default. */
+const SECONDS = [/^\d{1,6}$/, 'it must be a number of seconds below a million'] as const
+const FIRST_PRIMARY = 'the sink writes to the first host that is a primary'
+/** For each parameter that an outage can show: the values that are obeyed, and why no others. */
+const OF_OUTAGES = new Map<string, readonly [obeyed: RegExp, reason: string]>([
+  ['connectTimeout', SECONDS],
+  ['loginTimeout', SECONDS],
+  ['socketTimeout', SECONDS],
+  ['tcpKeepAlive', [/^true$/i, 'keepalives are always on']],
+  ['targetServerType', [/^(primary|master|preferPrimary|any)$/, FIRST_PRIMARY]],
+  ['target_session_attrs', [/^(primary|read-write|any)$/, FIRST_PRIMARY]],
+  ['loadBalanceHosts', [/^false$/i, FIRST_PRIMARY]],
+  ['hostRecheckSeconds', [/^0$/, 'each new connection asks the hosts again']],
+])
 /** The settings that a URL may choose. Others, such as DateStyle, would change what values mean. */
 const SETTINGS = [
   ...['search_path', 'role', 'session_replication_role', 'synchronous_commit'],
@@ -61,6 +74,7 @@ export function loginOf(config: Config, userKey: string): Login {
     certificate: parameters.get('sslcert'),
     key: parameters.get('sslkey'),
     keyPassword: parameters.get('sslpassword'),
+    timeouts: timeoutsOf(parameters),
     keys: {
       host: URL_KEY,
       database: URL_KEY,
@@ -72,7 +86,19 @@ export function loginOf(config: Config, userKey: string): Login {
       key: inUrl('sslkey'),
     },
   }
-  return { server, settings: settingsOf(parameters) }
+  const warnings = [...OF_OUTAGES]
+    .filter(([name, [obeyed]]) => parameters.has(name) && !obeyed.test(parameters.get(name) ?? ''))
+    .map(([name, [, reason]]) => `${inUrl(name)} has no effect: ${reason}`)
+  return { server, settings: settingsOf(parameters), warnings }
+}
+
+function timeoutsOf(parameters: ReadonlyMap<string, string>): Record<string, number> {
+  const timeouts: Record<string, number> = {}
+  for (const kind of ['connect', 'login', 'socket']) {
+    const text = parameters.get(`${kind}Timeout`) ?? ''
+    if (SECONDS[0].test(text) && Number(text) > 0) timeouts[kind] = Number(text)
+  }
+  return timeouts
 }
 
 function refusalOf(url: string): string {
@@ -96,7 +122,7 @@ function parametersOf(query: string): Map<string, string> {
   const parameters = new Map<string, string>()
   for (const pair of query.split('&').filter((each) => each !== '')) {
     const [name = '', ...rest] = pair.split('=')
-    if (!USED.includes(name) && !IGNORED.includes(name)) {
+    if (!USED.includes(name) && !IGNORED.includes(name) && !OF_OUTAGES.has(name)) {
       // The name is not quoted after a password, as it may be the rest of one with an ampersand.
       const followsSecret = parameters.has('password') || parameters.has('sslpassword')
       const which = followsSecret ? 'after the password' : shortenText(name)

@@ -92,3 +92,7 @@ function problemsOfOptions(config: Config, options: Options): Problem[] {
   ]
   return rules.flatMap(([isBroken, key, message]) => (isBroken ? [{ key, message }] : []))
 }
+
+export function warnings(config: Config): readonly string[] {
+  return loginOf(config, keyNamesOf(config).user).warnings
+}

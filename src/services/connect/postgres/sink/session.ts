@@ -16,7 +16,8 @@ const SETTINGS = {
 
 export function openSession(context: TaskContext): Promise<Connection> {
   const { server, settings } = loginOf(context.config, keyNamesOf(context.config).user)
-  return connect(context, server, { isPipelined: true, settings: { ...SETTINGS, ...settings } })
+  const kind = { isPipelined: true, tellsOfWork: true }
+  return connect(context, server, { ...kind, settings: { ...SETTINGS, ...settings } })
 }
 
 export async function inTransaction<Result>(

@@ -34,9 +34,10 @@ export class CopyReader<Item> implements pg.Submittable {
 
   async ready(): Promise<void> {
     while (this.#items.length === 0 && !this.#hasEnded && this.#failure === undefined) {
-      await new Promise<void>((resolve) => {
+      const woken = new Promise<void>((resolve) => {
         this.#wake = resolve
       })
+      await this.#connection.watched(() => woken)
     }
     if (this.#failure !== undefined) throw this.#failure
   }
@@ -48,7 +49,7 @@ export class CopyReader<Item> implements pg.Submittable {
     if (items.length > most) return items.splice(0, most)
     this.#items = []
     this.#queuedBytes = 0
-    this.#socket.resume()
+    this.#connection.socket.resume()
     return items.length === 0 ? undefined : items
   }
 
@@ -66,7 +67,7 @@ export class CopyReader<Item> implements pg.Submittable {
       this.#failure = new ConnectError(`A row of PostgreSQL cannot be read: ${errorText(error)}`)
     }
     this.#queuedBytes += chunk.length
-    if (this.#queuedBytes > MAX_QUEUED_BYTES) this.#socket.pause()
+    if (this.#queuedBytes > MAX_QUEUED_BYTES) this.#connection.socket.pause()
     this.#notify()
   }
 
@@ -82,10 +83,6 @@ export class CopyReader<Item> implements pg.Submittable {
   handleError(error: Error): void {
     this.#failure ??= this.#connection.explain(error)
     this.#notify()
-  }
-
-  get #socket() {
-    return this.#connection.client.connection.stream
   }
 
   #notify(): void {

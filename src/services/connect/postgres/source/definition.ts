@@ -130,6 +130,10 @@ export const postgresSource: ConnectorDefinition = {
   className: 'io.debezium.connector.postgresql.PostgresConnector',
   type: 'source',
   keys: KEYS,
+  ofOutages: [
+    ...['slot.max.retries', 'slot.retry.delay.ms', 'retriable.restart.connector.wait.ms'],
+    ...['status.update.interval.ms', 'database.tcpKeepAlive'],
+  ],
   ignored: [
     // These keys are often copied from other connectors. Debezium ignores them too.
     'database.server.id',
@@ -147,11 +151,6 @@ export const postgresSource: ConnectorDefinition = {
     'snapshot.fetch.size',
     'snapshot.max.threads',
     'query.fetch.size',
-    'status.update.interval.ms',
-    'slot.max.retries',
-    'slot.retry.delay.ms',
-    'retriable.restart.connector.wait.ms',
-    'database.tcpKeepAlive',
     'signal.poll.interval.ms',
     // Incremental snapshots write no watermarks, and always follow changes of schema.
     'read.only',

@@ -16,7 +16,7 @@ export async function runHeartbeatAction({
   const { heartbeatQuery, heartbeatMs } = settings
   if (heartbeatQuery === '' || heartbeatMs === 0) return
   const ofRole = { search_path: undefined, row_security: undefined, TimeZone: undefined }
-  const connection = await sessions.open({ settings: { statement_timeout: '60s', ...ofRole } })
+  const connection = await sessions.open({ settings: { lock_timeout: '60s', ...ofRole } })
   let hasFailed = false
   for (;;) {
     try {

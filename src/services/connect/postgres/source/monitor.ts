@@ -12,7 +12,6 @@ import { listTables } from './tables.ts'
 const INTERVAL_MS = 2_000
 /** The tables are checked again after this many times as long as that took, or half a minute. */
 const [TABLES_PAUSE_FACTOR, MAX_TABLES_PAUSE_MS] = [50, 30_000]
-const ANSWER_TIMEOUT_MS = 60_000
 /** The slot's figures are removed after this time, since a query may hang. */
 const FIGURES_LIFETIME_MS = 10_000
 
@@ -25,7 +24,6 @@ export async function monitor(source: SourceContext): Promise<never> {
   const { connection } = history
   let expiry: Timer | undefined
   for (let dueMs = -Infinity; ; await pause(clock, INTERVAL_MS)) {
-    const deadline = clock.after(ANSWER_TIMEOUT_MS, connection.destroy)
     try {
       const state = await stateOf(connection, settings)
       const { slot, lsn } = state
@@ -60,8 +58,6 @@ export async function monitor(source: SourceContext): Promise<never> {
       if (sqlStateOf(error) === LOCKED) continue
       expiry?.cancel()
       throw error
-    } finally {
-      deadline.cancel()
     }
   }
 }

@@ -58,6 +58,7 @@ export class Sessions {
       signal: this.#ending.signal,
       refuseAddress: (host: string, address: string) => this.#context.refuseAddress(host, address),
       openStore,
+      heldUp: (reason: string | null) => this.#context.heldUp?.(reason),
     }
     const options = { ...kind, settings: { ...SETTINGS, ...settings } }
     const connection = await connect(context, this.#server, options)

@@ -18,6 +18,7 @@ const MAX_LINES_PER_SECOND = 100
 export class Reporter {
   readonly counts: Counts
   waiting: string | null = null
+  waitingForServer: string | null = null
   task: JsonObject = {}
   logLevel: LogLevel
   readonly #clock: Clock
@@ -80,7 +81,8 @@ export class Reporter {
     const isStarted = this.#isStarted
     // An empty report before the start would remove the last attempt's error from the status.
     if (!isStarted && Object.keys(this.task).length === 0) return
-    const { counts, lag, waiting } = this
+    const { counts, lag } = this
+    const waiting = this.waitingForServer ?? this.waiting
     const { notices: ofPlugin, ...facts } = this.task
     const notices = [...this.#ofTopics, ...noticesIn(ofPlugin), ...this.#lasting.values()]
     const task = this.#plain(facts)

@@ -1,6 +1,7 @@
 import { JobError } from '../../../jobs/messages.ts'
 import type { Work, WorkerContext } from '../../../jobs/serve-parent.ts'
 import { openConverter } from '../../converters/open.ts'
+import { RetriableError } from '../../errors.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import { openTransform } from '../../transforms/open.ts'
 import { AllowedHosts } from '../limits/hosts.ts'
@@ -42,10 +43,12 @@ export function workWith(dependencies: WorkerDependencies): Work<ConnectorTypes>
 
 async function runConnector(
   given: { readonly task: Task; readonly reporter: Reporter; readonly redact: Redact },
-  { client, signal: stopping, refusal, onNotice }: WorkerContext<ConnectorTypes>,
+  { client, signal, refusal, onNotice }: WorkerContext<ConnectorTypes>,
   dependencies: WorkerDependencies,
 ): Promise<void> {
   const { task, reporter } = given
+  const restarting = new AbortController()
+  const stopping = AbortSignal.any([signal, restarting.signal])
   const { name, connector } = task.plan
   const { clock } = client.world
   const ending = new AbortController()
@@ -74,11 +77,16 @@ async function runConnector(
       reporter.task = progress
       reporter.changed()
     },
+    heldUp(reason) {
+      reporter.waitingForServer = reason
+      reporter.changed()
+    },
   }
   const steps = await stepsOf(
     task.plan,
     { ...context, logger: statusLogger(reporter, name, 'source' in plugin ? 'source' : 'sink') },
     dependencies,
+    (reason) => restarting.abort(new RetriableError(reason)),
   )
   if (stopping.aborted) return
   const retried = (step: Steps['key']) => ({
@@ -100,14 +108,16 @@ async function runConnector(
     refusal,
   }
   await ('source' in plugin ? runSource(run, plugin.source) : runSink(run, plugin.sink))
+  restarting.signal.throwIfAborted()
 }
 
 async function stepsOf(
   plan: TaskSettings,
   context: TaskContext,
   dependencies: WorkerDependencies,
+  restart: (reason: string) => void,
 ): Promise<Steps> {
-  const { refuseAddress, signal, logger } = context
+  const { refuseAddress, signal, logger, clock } = context
   for (const warning of plan.warnings) logger.warn({}, warning)
   const converterOf = async ({ className, config }: Plugin, isKey: boolean) => ({
     name: isKey ? ('KEY_CONVERTER' as const) : ('VALUE_CONVERTER' as const),
@@ -118,6 +128,7 @@ async function stepsOf(
       refuseAddress,
       signal,
       logger,
+      task: { clock, restart },
     }),
   })
   const transforms = plan.transforms.map(({ className, config, predicate }) => ({

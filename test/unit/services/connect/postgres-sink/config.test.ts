@@ -35,6 +35,27 @@ describe('the config of the Postgres sink', () => {
     })
   })
 
+  it('obeys each parameter and key that an outage can show, or warns of it', () => {
+    const warningsOf = (query: string, more: Config = {}) => {
+      const config = { ...BASE, 'connection.url': `jdbc:postgresql://db/d?${query}`, ...more }
+      return validate(config, { resolved: config }).settings?.warnings.map((it) => it.split(' ')[0])
+    }
+    const obeyed = 'socketTimeout=3&connectTimeout=0&loginTimeout=9&targetServerType=primary'
+    expect(login(`jdbc:postgresql://db/d?${obeyed}`).server.timeouts).toEqual({
+      socket: 3,
+      login: 9,
+    })
+    expect(warningsOf(`${obeyed}&tcpKeepAlive=true`, { 'connection.pool.max_size': '1' })).toEqual(
+      [],
+    )
+    const others = ['socketTimeout=3s', 'tcpKeepAlive=false', 'targetServerType=secondary']
+    const keys = { 'flush.max.retries': '1', 'consumer.override.reconnect.backoff.ms': '1' }
+    expect(warningsOf(others.join('&'), keys)).toEqual([
+      ...Object.keys(keys),
+      ...others.map((pair) => pair.split('=')[0]),
+    ])
+  })
+
   it('names the hosts and the folders that it would open', () => {
     const url = 'jdbc:postgresql://db:6000,[::1]/shop?sslrootcert=/certs/ca.pem'
     expect(postgresSink.locations({ ...BASE, 'connection.url': url })).toEqual([
