@@ -348,10 +348,14 @@ export class BrokerConnection {
   #exchange(chunks: Buffer[], correlationId: number, timeoutMs: number): Promise<Buffer> {
     if (this.#broken !== undefined) return Promise.reject(this.#broken)
     return new Promise((resolve, reject) => {
-      const deadline = this.#world.clock.after(timeoutMs, () => {
-        this.#drop(this.#error('ETIMEDOUT', `no answer within ${timeoutMs} ms`))
-      })
-      const timers = [deadline, this.#silent()]
+      // A large response on a slow link gets more time, for as long as its bytes arrive.
+      const deadline = (seenBytes: number): Timer =>
+        this.#world.clock.after(timeoutMs, () => {
+          const { partialBytes } = this.#connection
+          if (partialBytes > 0 && partialBytes !== seenBytes) timers[0] = deadline(partialBytes)
+          else this.#drop(this.#error('ETIMEDOUT', `no answer within ${timeoutMs} ms`))
+        })
+      const timers = [deadline(0), this.#silent()]
       this.#waiting.push({ correlationId, timers, resolve, reject })
       this.#connection.send(chunks)
     })

@@ -17,6 +17,7 @@ import {
   FIRST_VERSION_WITH_IDS,
   type SessionPartition,
 } from './fetch-session.ts'
+import { compareLastBatches } from './last-batches.ts'
 import { lacksPermission, problemOf } from './problems.ts'
 import { emptyBatchesFor } from './tails.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
@@ -105,6 +106,7 @@ export class Fetcher {
         else replicating.push(tracked.copy.whenReplicated())
       }
     }
+    if (await this.#compare(connection, due)) return
     const isAll = due.length === this.copies.size && !this.#session?.hasResets
     const waitMs = isAll ? MAX_WAIT_MS : BRIEF_WAIT_MS
     if (due.length > 0 && (await this.#fetch(connection, due, waitMs))) return
@@ -113,6 +115,22 @@ export class Fetcher {
     if (leftMs <= 0) return
     if (replicating.length === 0) await pause(clock, leftMs)
     else await within(clock, leftMs, Promise.race(replicating), () => undefined)
+  }
+
+  /** Compares the copies that are new on this connection. Resolves to false if there are none. */
+  async #compare(connection: BrokerConnection, due: readonly TrackedCopy[]): Promise<boolean> {
+    const fresh = due.filter(({ comparedOn }) => comparedOn !== connection)
+    if (fresh.length === 0) return false
+    const verdicts = await compareLastBatches(connection, fresh, this.#owner.maxBytes())
+    for (const [tracked, otherFrom] of verdicts) {
+      if (otherFrom === undefined) tracked.comparedOn = connection
+      else {
+        const reason = `the source has other records than the copy at offset ${otherFrom}, as after a restore`
+        this.#obstructed(tracked, { lasting: reason })
+      }
+    }
+    if (verdicts.length === 0) await pause(this.#client.world.clock, BRIEF_WAIT_MS)
+    return true
   }
 
   /** Fetches once, and appends the result. Resolves to true if a copy has advanced. */
@@ -213,6 +231,8 @@ export class Fetcher {
 
   #refused(tracked: TrackedCopy, errorCode: number): void {
     const problem = `the source answers ${errorName(errorCode)}`
+    // The comparison may have been refused as well.
+    tracked.comparedOn = undefined
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#owner.outOfRange(tracked)
     else if (MOVED.has(errorCode)) this.#lose(tracked, problem)
     else if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {

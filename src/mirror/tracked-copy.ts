@@ -32,6 +32,8 @@ export class TrackedCopy {
   resumeMs = 0
   /** Whether it has been behind for so long that compaction may have removed tombstones. */
   isOverdue = false
+  /** The connection over which its last batch has been compared with the source's. */
+  comparedOn: object | undefined
   readonly #clock: Clock
   #problem: { readonly text: string; readonly sinceMs: number } | undefined
   #latest: EndOffsetSample | undefined

@@ -22,6 +22,8 @@ export class FramedConnection implements SocketReceiver {
   readonly #owner: FramedConnectionOwner
   readonly #decoder: FrameDecoder
   #open = true
+  /** The bytes that have arrived since the last read that has completed a frame. */
+  partialBytes = 0
 
   constructor(socket: Socket, maxFrameBytes: number, owner: FramedConnectionOwner) {
     this.#socket = socket
@@ -56,10 +58,12 @@ export class FramedConnection implements SocketReceiver {
     const decoder = this.#decoder
     try {
       decoder.received(length)
+      this.partialBytes += length
       while (this.#open && decoder.next()) {
         const { bytes, start, end, borrowed } = decoder
         const frame = bytes.subarray(start, end)
         decoder.take()
+        this.partialBytes = 0
         this.#owner.arrived(borrowed ? Buffer.from(frame) : frame)
       }
       if (this.#open) decoder.keepRest()

@@ -93,6 +93,18 @@ export class Copy {
     return isEmpty ? -1 : log.epochAt(log.logEndOffset - 1)
   }
 
+  /** Resolves to the header of the last batch, or to undefined if the disk does not have one. */
+  async lastHeader(): Promise<Buffer | undefined> {
+    const { endOffset } = this
+    let header: Buffer | undefined
+    if (this.lastEpoch < 0) return undefined
+    await succeeds(async () => {
+      const { chunks } = await this.#partition.log.read(endOffset - 1, 0, endOffset, true)
+      if (chunks.length > 0) header = Buffer.concat(chunks, HEADER_BYTES)
+    })
+    return header
+  }
+
   /**
    * Whether the source may have removed tombstones that this copy lacks, if the copy was last known
    * to be complete at this time.

@@ -1,0 +1,54 @@
+import { expect, it } from 'vitest'
+import {
+  leaderEpochOf,
+  stampCrc,
+  stampLastOffsetDelta,
+  stampOffset,
+} from '../../../src/records/batch.ts'
+import { buildBatch } from '../../../src/records/build.ts'
+import { eventually, type OneBroker, oneBroker, untilSame } from './side.ts'
+
+/** Restarts the source with other bytes for its only batch, whose offsets and epoch stay. */
+async function restartWith(source: OneBroker, edit: (batch: Buffer) => Buffer): Promise<void> {
+  await source.close()
+  const path = `/data/t-0/${'0'.repeat(20)}`
+  await source.disk.replaceWhole(`${path}.log`, edit(source.disk.readWhole(`${path}.log`)!))
+  for (const suffix of ['.index', '.timeindex']) await source.disk.remove(path + suffix)
+  await source.start()
+}
+
+async function mirrored() {
+  const [source, copy] = await Promise.all([oneBroker(), oneBroker()])
+  await source.create('t')
+  await source.write('t', ['k=a', 'k=b'])
+  await copy.must(`mirror create m -s ${source.address}`)
+  await untilSame(source, copy, 't')
+  return { source, copy }
+}
+
+const batchOf = (values: readonly string[], old: Buffer) => {
+  const records = values.map((value) => ({ key: Buffer.from('k'), value: Buffer.from(value) }))
+  const batch = buildBatch({ records, timestampMs: Date.now() + 1_000 })
+  stampOffset(batch, 0, leaderEpochOf(old, 0))
+  return batch
+}
+
+it('a copy fails if its source has reused its offsets in the same epoch', async () => {
+  const { source, copy } = await mirrored()
+  await restartWith(source, (old) => batchOf(['c', 'd'], old))
+  await source.write('t', ['e'])
+  await eventually(() => copy.must('mirror describe m')).toContain('as after a restore')
+  expect((await copy.read('t')).values).toEqual(['0:a', '1:b'])
+})
+
+it('a copy goes on if compaction has changed its last batch at the source', async () => {
+  const { source, copy } = await mirrored()
+  await restartWith(source, (old) => {
+    const batch = batchOf(['a'], old)
+    stampLastOffsetDelta(batch, 1)
+    stampCrc(batch)
+    return batch
+  })
+  await source.write('t', ['e'])
+  await eventually(async () => (await copy.read('t')).values).toEqual(['0:a', '1:b', '2:e'])
+})
