@@ -305,6 +305,30 @@ describe('a store in S3', () => {
     await expect(store.read('m')).rejects.toThrow('no response')
   })
 
+  it('waits for a slow upload only while the store answers other calls', async () => {
+    const server = await S3Server.start()
+    const settings = { url: 's3://b', endpoint: server.endpoint, credentials }
+    const timeouts = { silenceMs: 300, perMibMs: 100, busyMs: 0 }
+    const store = closing(new S3Store(settings, { bucket: 'b', prefix: '' }, timeouts))
+    let upload: (() => void) | undefined
+    let probes = 0
+    server.intercept = ({ method }, response) => {
+      if (method === 'PUT') upload = () => response.end()
+      else if (++probes === 2) upload?.()
+      return method === 'PUT'
+    }
+    await store.write('m', Buffer.alloc(2 ** 20))
+    server.intercept = () => true
+    await expect(store.write('m', Buffer.alloc(2 ** 20))).rejects.toThrow('no response for 1 s')
+  })
+
+  it('refuses a directory bucket', async () => {
+    const { endpoint } = await S3Server.start()
+    const open = (url: string) => openObjectStore({ url, endpoint, credentials })
+    await expect(open('s3://b--use1-az4--x-s3/a')).rejects.toThrow('takes no Content-MD5')
+    closing(await open('s3://b--x-s3-copy/a--x-s3'))
+  })
+
   it('aborts an upload of which a part is refused', async () => {
     const server = await S3Server.start()
     server.intercept = ({ url }, response) =>

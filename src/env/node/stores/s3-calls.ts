@@ -1,7 +1,7 @@
 import { Agent as HttpAgent } from 'node:http'
 import { Agent as HttpsAgent } from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { S3Client } from '@aws-sdk/client-s3'
+import { HeadBucketCommand, S3Client } from '@aws-sdk/client-s3'
 import { HttpRequest } from '@smithy/core/protocols'
 import { assert } from '../../../base/assert.ts'
 import { ObjectStoreError, type ObjectStoreSettings } from '../../object-store.ts'
@@ -19,6 +19,8 @@ export interface S3Timeouts {
 }
 
 const TIMEOUTS: S3Timeouts = { silenceMs: 15_000, perMibMs: 10_000, busyMs: 1_000 }
+/** While the store answers other calls, an upload gets this many times `perMibMs`: 4 KiB/s. */
+const SLOW_LINK_FACTOR = 25
 const MAX_BUSY_ATTEMPTS = 4
 const CONNECT_MS = 5_000
 const MAX_SOCKETS = 128
@@ -35,6 +37,7 @@ type Work<T> = (
  */
 export class S3Calls {
   readonly #settings: ObjectStoreSettings
+  readonly #bucket: string
   readonly #timeouts: S3Timeouts
   /** Undefined if the settings have an access key. */
   readonly #credentials: S3Credentials | undefined
@@ -42,7 +45,8 @@ export class S3Calls {
   readonly #running = new Set<(reason: string) => void>()
   #isClosed = false
 
-  constructor(settings: ObjectStoreSettings, timeouts = TIMEOUTS) {
+  constructor(settings: ObjectStoreSettings, bucket: string, timeouts = TIMEOUTS) {
+    this.#bucket = bucket
     this.#settings = settings
     this.#timeouts = timeouts
     this.#credentials = settings.credentials ? undefined : new S3Credentials()
@@ -55,7 +59,8 @@ export class S3Calls {
       new ObjectStoreError('unavailable', `cannot ${call.action} in ${url}: ${reason}`)
     if (this.#isClosed) return Promise.reject(unavailable('the store is closed'))
     const { silenceMs, perMibMs } = this.#timeouts
-    const limitMs = silenceMs + Math.ceil((perMibMs * (call.sizeBytes ?? 0)) / 2 ** 20)
+    const uploadMs = Math.ceil((perMibMs * (call.sizeBytes ?? 0)) / 2 ** 20)
+    const limitMs = silenceMs + uploadMs
     return new Promise((resolve, reject) => {
       const controller = new AbortController()
       const end = () => {
@@ -69,7 +74,15 @@ export class S3Calls {
         controller.abort()
       }
       const waiting = { isForSource: false }
-      const timer = setTimeout(() => abort(this.#silence(waiting.isForSource, limitMs)), limitMs)
+      let waitedMs = 0
+      const timer = setTimeout(async () => {
+        waitedMs += limitMs
+        const mayBeSlow = !waiting.isForSource && waitedMs < SLOW_LINK_FACTOR * uploadMs
+        const isSlow = mayBeSlow && (await this.#answers())
+        if (!this.#running.has(abort)) return
+        if (isSlow) timer.refresh()
+        else abort(this.#silence(waiting.isForSource, waitedMs))
+      }, limitMs)
       this.#running.add(abort)
       const abortSignal = controller.signal
       const send = () => work(this.#client, { abortSignal }, () => timer.refresh())
@@ -85,6 +98,15 @@ export class S3Calls {
     this.#isClosed = true
     for (const abort of this.#running) abort('the store is closed')
     this.#client.destroy()
+  }
+
+  /** Resolves to whether the store lives. A refusal shows that too. */
+  #answers(): Promise<boolean> {
+    const command = new HeadBucketCommand({ Bucket: this.#bucket })
+    const isAnswer = (error: unknown) => answerOf(error).status !== undefined
+    return this.run({ action: 'find the bucket' }, (client, options) =>
+      client.send(command, options).then(() => true, isAnswer),
+    ).catch(() => false)
   }
 
   /** Returns the reason for a call that has run out of time. */

@@ -70,7 +70,7 @@ export class S3Store implements ObjectStore {
     this.url = settings.url
     this.#bucket = bucket
     this.#prefix = prefix
-    this.#calls = new S3Calls(settings, timeouts)
+    this.#calls = new S3Calls(settings, bucket, timeouts)
     const { acl, encryption, kmsKeyId, customerKey: SSECustomerKey } = settings
     this.#customerKey = SSECustomerKey ? { SSECustomerAlgorithm: 'AES256', SSECustomerKey } : {}
     const ServerSideEncryption = SSECustomerKey ? undefined : encryption
