@@ -25,6 +25,8 @@ export interface ClientSettings {
    * leader.
    */
   readonly timeoutMs: number
+  /** Whether `timeoutMs` is from the properties. */
+  readonly isTimeoutGiven?: boolean
   /** How long a producer waits for a group whose backlog is full. Default: `timeoutMs`. */
   readonly backlogTimeoutMs?: number
   readonly tls: TlsClientSettings | undefined
@@ -79,6 +81,7 @@ export async function clientSettings(
     softwareVersion: defaults.softwareVersion,
     requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', REQUEST_TIMEOUT_MS),
     timeoutMs: milliseconds(properties, 'default.api.timeout.ms', defaults.timeoutMs),
+    isTimeoutGiven: properties.has('default.api.timeout.ms'),
     backlogTimeoutMs: milliseconds(properties, 'default.api.timeout.ms', BACKLOG_TIMEOUT_MS),
     tls: protocol.endsWith('SSL') ? await tlsOf(properties, readFile) : undefined,
     verifiesHostName: properties.get('ssl.endpoint.identification.algorithm') !== '',

@@ -204,7 +204,7 @@ export class KafkaClient {
     timeoutMs = this.settings.timeoutMs,
   ): Promise<Value> {
     const { clock } = this.world
-    const endMs = clock.monotonicMs() + timeoutMs
+    const startMs = clock.monotonicMs()
     const backoff = new Backoff({ firstMs: 50, longestMs: 1_000 })
     for (;;) {
       try {
@@ -212,11 +212,18 @@ export class KafkaClient {
       } catch (error) {
         const pauseMs = backoff.next()
         const passes = error instanceof Error && isRetriable(error)
-        if (!passes || this.#isClosed || clock.monotonicMs() + pauseMs > endMs) throw error
+        if (!passes || this.#isClosed || this.retriedMs(startMs) + pauseMs > timeoutMs) throw error
         this.#options.waiting?.(error)
         await pause(clock, pauseMs)
       }
     }
+  }
+
+  /** Returns the time of the retries that began at `startMs`, or after the provider's outage. */
+  retriedMs(startMs: number): number {
+    const { sasl } = this.settings
+    const awaitedAtMs = sasl && 'awaitedAtMs' in sasl ? sasl.awaitedAtMs : startMs
+    return this.world.clock.monotonicMs() - Math.max(startMs, awaitedAtMs)
   }
 
   async #connectNear(first: Endpoint): Promise<BrokerConnection> {

@@ -509,7 +509,7 @@ export class Producer {
     // A transaction does not wait for a full backlog, since it would time out meanwhile.
     const isHeld =
       error instanceof BrokerError && isBacklogFull(error) && this.#transaction === undefined
-    if (!isHeld) return nowMs - (batch.heldAtMs ?? batch.sinceMs) < timeoutMs
+    if (!isHeld) return this.#client.retriedMs(batch.heldAtMs ?? batch.sinceMs) < timeoutMs
     batch.heldAtMs = nowMs
     this.#options.onHeld?.(error)
     return nowMs - batch.sinceMs < backlogTimeoutMs

@@ -269,9 +269,8 @@ export class Reader {
   async #failed(error: unknown): Promise<void> {
     if (!(error instanceof Error)) throw error
     const { clock } = this.#client.world
-    const nowMs = clock.monotonicMs()
-    this.#failingSinceMs ??= nowMs
-    const hasTime = nowMs - this.#failingSinceMs < this.#client.settings.timeoutMs
+    this.#failingSinceMs ??= clock.monotonicMs()
+    const hasTime = this.#client.retriedMs(this.#failingSinceMs) < this.#client.settings.timeoutMs
     if (!isRetriable(error) || !hasTime) {
       this.#failure = error
       return

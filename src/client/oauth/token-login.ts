@@ -2,12 +2,13 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { Backoff } from '../../base/backoff.ts'
 import { errorText } from '../../base/error-text.ts'
 import { fileText } from '../../config/file-text.ts'
+import { NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { authenticate, type SaslRequests } from '../../security/sasl/sasl-client.ts'
 import { BrokerError } from '../broker-error.ts'
 import { jwtMaker, type MakeJwt } from './own-jwt.ts'
 import { extensionsOf, TokenKey, type TokenProperties, tokenFileOf } from './token-properties.ts'
-import { requestToken, type TokenWorld } from './token-request.ts'
+import { ProviderOutage, requestToken, type TokenWorld } from './token-request.ts'
 
 /** The share of a token's lifetime after which it is renewed, as in Java and librdkafka. */
 const RENEWAL_SHARE = 0.8
@@ -19,14 +20,22 @@ const LONGEST_PAUSE_MS = 10_000
 interface Issued {
   readonly token: string
   readonly atMs: number
-  readonly endMs: number
+  endMs: number
   renewAtMs: number
+  wasAccepted?: true
 }
 
 /** Logs in with OAUTHBEARER. All connections of a client share one token, which is renewed. */
 export class TokenLogin {
   readonly mechanism = 'OAUTHBEARER'
   readonly properties: TokenProperties
+  /**
+   * While this is set, an outage of the provider uses up no time for retries. It is called for each
+   * login that the outage fails, and without an error for each new token.
+   */
+  onOutage: ((outage: NetworkError | undefined) => void) | undefined
+  /** When `onOutage` was last called. */
+  awaitedAtMs = Number.NEGATIVE_INFINITY
   readonly #readFile: (path: string) => Buffer
   readonly #makeJwt: MakeJwt
   readonly #backoff = new Backoff({ firstMs: 100, longestMs: LONGEST_PAUSE_MS })
@@ -44,22 +53,32 @@ export class TokenLogin {
 
   /** Resolves to the lifetime of the session. Rejects with `KafkaError` or `NetworkError`. */
   async authenticate(world: TokenWorld, send: SaslRequests): Promise<number> {
-    const token = await this.current(world)
+    const token = await this.current(world).catch((error: unknown) => {
+      // Settings that have worked have no mistake, so a name that is gone is an outage too.
+      if (error instanceof (this.#issued ? NetworkError : ProviderOutage)) this.#tell(world, error)
+      throw error
+    })
+    const issued = token === this.#issued?.token ? this.#issued : undefined
     try {
       const extensions = extensionsOf(this.properties)
-      return await authenticate(
-        { mechanism: this.mechanism, token, extensions },
-        send,
-        world.random,
-      )
+      const credentials = { mechanism: this.mechanism, token, extensions } as const
+      const sessionMs = await authenticate(credentials, send, world.random)
+      if (issued) issued.wasAccepted = true
+      return sessionMs
     } catch (error) {
+      if (!(error instanceof KafkaError) || issued === undefined) throw error
       // A token may become invalid before its end, as when the provider withdraws a key.
-      const issued = this.#issued
-      if (error instanceof KafkaError && token === issued?.token) {
-        issued.renewAtMs = Math.min(issued.renewAtMs, issued.atMs + LONGEST_PAUSE_MS)
-      }
-      throw error
+      issued.renewAtMs = Math.min(issued.renewAtMs, issued.atMs + LONGEST_PAUSE_MS)
+      if (!issued.wasAccepted) throw error
+      issued.renewAtMs = issued.endMs = issued.atMs
+      throw new NetworkError('ELOGIN', error.message)
     }
+  }
+
+  #tell({ clock }: TokenWorld, outage: NetworkError | undefined): void {
+    if (this.onOutage === undefined) return
+    this.awaitedAtMs = clock.monotonicMs()
+    this.onOutage(outage)
   }
 
   /** Resolves to a token. Rejects with `BrokerError` or `NetworkError`. */
@@ -89,6 +108,7 @@ export class TokenLogin {
       this.#issued = { token, atMs, endMs: atMs + lifetimeMs, renewAtMs }
       this.#notBeforeMs = atMs
       this.#backoff.reset()
+      this.#tell(world, undefined)
       return token
     } catch (error) {
       this.#notBeforeMs = world.clock.monotonicMs() + this.#backoff.next()

@@ -9,8 +9,8 @@ import { within } from '../../env/pause.ts'
 import type { ReadFile } from '../listener-tls.ts'
 
 /**
- * Resolves to the body of a GET response. Rejects on a timeout, if the body is too long, or if the
- * status is not 200.
+ * Resolves to the body of a GET response, after any redirects. Rejects if the server is silent for
+ * `timeoutMs`, if the body is too long, or if the status is not 200.
  */
 export type HttpGet = (
   url: URL,
@@ -42,7 +42,9 @@ export interface KeySetOptions {
 const MAX_KEY_SET_BYTES = 1024 * 1024
 const MAX_KEY_SET_VALUES = 20_000
 const MAX_KEYS_LOGGED = 10
-const GET_TIMEOUT_MS = 5_000
+/** A start and a login wait this long for keys. The request for them may take longer. */
+const LOAD_WAIT_MS = 5_000
+const GET_TIMEOUT_MS = 20_000
 /**
  * Minimum age before an unknown key id triggers a refresh, since tokens may name keys that do not
  * exist.
@@ -83,11 +85,14 @@ export class KeySet {
   /** Why `preload` has found no usable key so far. Undefined for good once it has. */
   get problem(): string | undefined {
     if (!this.#isPreloading || this.#keys?.keys.length) return undefined
-    return this.#failure ?? 'the key set has no usable key'
+    return (
+      this.#failure ??
+      (this.#keys ? 'the key set has no usable key' : 'its server has not answered yet')
+    )
   }
 
   /**
-   * Loads the keys before a token needs them, and resolves after the first attempt. It goes on
+   * Loads the keys before a token needs them, and resolves after the first attempt, or 5 s. It goes on
    * trying until it has a key. None of this delays the attempts that tokens cause.
    */
   preload(): Promise<void> {
@@ -102,7 +107,7 @@ export class KeySet {
       else this.#timer = clock.after(backoff.next(), () => void attempt())
     }
     this.#isPreloading ??= true
-    return attempt()
+    return within(clock, LOAD_WAIT_MS, attempt(), () => {})
   }
 
   stop(): void {
@@ -115,7 +120,7 @@ export class KeySet {
     const { clock, refreshMs } = this.#options
     if (clock.monotonicMs() - this.#loadedAtMs >= refreshMs) {
       const refreshing = this.#refresh()
-      await (this.#keys ? within(clock, REFRESH_WAIT_MS, refreshing, () => {}) : refreshing)
+      await within(clock, this.#keys ? REFRESH_WAIT_MS : LOAD_WAIT_MS, refreshing, () => {})
     }
     if (this.#keys === undefined) throw new KeySetError('cannot be read at the moment')
     return this.#keys
@@ -123,8 +128,9 @@ export class KeySet {
 
   /** Returns newer keys for a token whose key is not in `known`, or undefined if there are none. */
   async newerThan(known: PublishedKeys): Promise<PublishedKeys | undefined> {
-    const ageMs = this.#options.clock.monotonicMs() - this.#loadedAtMs
-    if (this.#keys === known && ageMs >= MIN_AGE_MS) await this.#refresh()
+    const { clock } = this.#options
+    if (this.#keys === known && clock.monotonicMs() - this.#loadedAtMs >= MIN_AGE_MS)
+      await within(clock, LOAD_WAIT_MS, this.#refresh(), () => {})
     return this.#keys === known ? undefined : this.#keys
   }
 

@@ -15,7 +15,8 @@ export class TokenRefused extends Error {
 const MALFORMED = 'Authentication failed: malformed OAUTHBEARER token'
 const INVALID_TOKEN = '{"status":"invalid_token"}'
 const CONTROL_A = 0x01
-const MAX_RESPONSE_BYTES = 64 * 1024
+/** Twice the default of `sasl.server.max.receive.size`, which does not limit a repeated login. */
+const MAX_RESPONSE_BYTES = 1024 * 1024
 const SEPARATOR = '\x01'
 /** The GS2 header, without channel binding. A comma or equals sign in the user name is escaped. */
 const GS2_HEADER = /^n,(?:a=((?:[^=,]|=2C|=3D)+))?,$/

@@ -35,8 +35,8 @@ const ALGORITHMS = [
 ]
 /** Maximum number of keys tried for a token that does not name its key. */
 const MAX_KEYS_TRIED = 8
-/** The limit on JSON values in a token's header, and in its claims, which may list many groups. */
-const MAX_VALUES = 10_000
+/** The limits on JSON values in a token's header, and in its claims, which may list many groups. */
+const MAX_VALUES = [10_000, 100_000]
 
 type KeyOf = ReturnType<typeof createLocalJWKSet>
 
@@ -52,8 +52,8 @@ export class TokenCheck {
   /** Verifies a token. Rejects with `TokenRefused`. */
   async check(token: string): Promise<Authenticated> {
     try {
-      for (const part of token.split('.', 2)) {
-        checkJsonLimits(Buffer.from(part, 'base64url').toString(), MAX_VALUES)
+      for (const [at, part] of token.split('.', 2).entries()) {
+        checkJsonLimits(Buffer.from(part, 'base64url').toString(), MAX_VALUES[at]!)
       }
       return this.#authenticated(await this.#payloadOf(token))
     } catch (error) {
@@ -107,7 +107,7 @@ export class TokenCheck {
     try {
       return (await jwtVerify(token, keyOf, options)).payload
     } catch (error) {
-      // WebCrypto refuses some well-formed keys, for example because of their `key_ops`.
+      // WebCrypto refuses some well-formed keys.
       if (!(error instanceof errors.JOSEError)) {
         throw new TokenRefused(`its key cannot be used: ${errorText(error)}`)
       }
@@ -127,7 +127,7 @@ export class TokenCheck {
 
   #keyOf(keys: PublishedKeys): KeyOf {
     if (this.#known?.keys !== keys) {
-      this.#known = { keys, keyOf: createLocalJWKSet({ keys: [...keys.keys] }) }
+      this.#known = { keys, keyOf: createLocalJWKSet({ keys: keys.keys.map(forVerifying) }) }
     }
     return this.#known.keyOf
   }
@@ -145,23 +145,27 @@ export class TokenCheck {
   }
 
   #authenticated(payload: JWTPayload): Authenticated {
-    const { clock, clockSkewSeconds, subjectClaim, scopeClaim } = this.#rules
-    const { exp, iat, [subjectClaim]: name, [scopeClaim]: scope } = payload
-    if (typeof iat !== 'number' || iat > clock.now() / 1000 + clockSkewSeconds) {
+    const { clock, keys, clockSkewSeconds, subjectClaim, scopeClaim } = this.#rules
+    const { exp, iat = 0, [subjectClaim]: name, [scopeClaim]: scope } = payload
+    // As in Kafka, only `nbf` makes a signed token wait. A provider's clock may be ahead.
+    if (keys === undefined && iat > clock.now() / 1000 + clockSkewSeconds) {
       throw new TokenRefused('"iat" is in the future')
     }
     if (typeof name !== 'string' || name.trim() === '') {
       throw new TokenRefused(`"${subjectClaim}" is missing or empty`)
     }
-    if (scope !== undefined && !isScope(scope)) {
-      throw new TokenRefused(`"${scopeClaim}" is neither a text nor a list of texts`)
+    // A scope grants nothing. Kafka takes one that is neither a text nor a list for an empty one.
+    if (Array.isArray(scope) && scope.some((each) => typeof each !== 'string')) {
+      throw new TokenRefused(`"${scopeClaim}" is a list of more than texts`)
     }
     if (exp === undefined) throw new TokenRefused('"exp" is missing')
     return { name, expiresAtMs: exp * 1000 }
   }
 }
 
-function isScope(scope: unknown): boolean {
-  if (typeof scope === 'string') return true
-  return Array.isArray(scope) && scope.every((each) => typeof each === 'string')
+/** WebCrypto refuses a public key with the operation `sign`, which providers copy from its pair. */
+function forVerifying(key: object): object {
+  const operations = 'key_ops' in key && Array.isArray(key.key_ops) ? key.key_ops : []
+  const isForSignatures = operations.includes('sign') || operations.includes('verify')
+  return isForSignatures ? { ...key, key_ops: ['verify'] } : key
 }

@@ -21,7 +21,7 @@ import { buildBatch } from '../../../src/records/build.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { identityProvider, LIFETIME_MS, privateKey, publicKey } from '../../identity-provider.ts'
 import { startTestBroker } from '../../start-broker.ts'
-import { tool } from '../cli/tools/tool-run.ts'
+import { type ToolInput, tool } from '../cli/tools/tool-run.ts'
 import { oneBroker, Side, untilSame } from '../mirror/side.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ottla-oauth-'))
@@ -45,12 +45,13 @@ const words = (option: string, properties: Record<string, string>) =>
   Object.entries(properties).flatMap((pair) => [option, pair.join('=')])
 
 /** A provider and a broker that takes its tokens, on a clock that the test moves. */
-async function secured(settings?: Record<string, string>) {
+async function secured(settings?: Record<string, string>, more: Record<string, string> = {}) {
   const clock = new ControllableClock(new NodeClock())
   const provider = await identityProvider(clock)
   const all = {
     listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
     ...(settings ?? provider.brokerSettings),
+    ...more,
   }
   const broker = await startTestBroker(all, quietLogger, clock)
   onTestFinished(() => broker.close())
@@ -279,6 +280,56 @@ describe('a client', () => {
     await clock.advance(2 * LIFETIME_MS)
     save()
     expect(await client.nodes()).toHaveLength(1)
+  })
+})
+
+describe('ottla consume and produce', () => {
+  const WAITING = /^ottla: .* its status is 503; waiting until it is back$/m
+
+  it('wait out an outage of the provider, and say so', { tags: 'system' }, async () => {
+    const { provider, address, login, connect } = await secured(undefined, {
+      'connections.max.reauth.ms': '1000',
+    })
+    const { 'default.api.timeout.ms': _, ...patient } = login
+    const side = new Side(address, await connect())
+    await side.create('t')
+    const run = (line: string, given: ToolInput) =>
+      tool([...line.split(' '), '-b', address, ...words('-X', { ...patient, ...SECRET })], given)
+    const shortLived = { access_token: provider.token(), expires_in: 1 }
+    provider.answer = [200, shortLived]
+    const [printing, waiting] = [new Set<string>(), new Set<string>()]
+    const consuming = ['consume t --from start -n 2', 'consume t --from start -n 2 -g g'].map(
+      (line) =>
+        run(line, {
+          stopWhen: () => !printing.add(line),
+          whenTold: (stderr) => WAITING.test(stderr) && waiting.add(line),
+        }),
+    )
+    async function* input() {
+      yield Buffer.from('before\n')
+      await expect.poll(() => printing.size).toBe(2)
+      provider.answer = [503, {}]
+      await expect.poll(() => waiting.size).toBe(2)
+      yield Buffer.from('during\n')
+      // With pauses that double, seven requests of each command take longer than its timeout.
+      const count = provider.requests.length + 3 * 7
+      await expect.poll(() => provider.requests.length).toBeGreaterThanOrEqual(count - 2)
+      provider.answer = [200, shortLived]
+    }
+    const ended = await Promise.all([run('produce t', { input: input() }), ...consuming])
+    for (const { code, stderr } of ended) {
+      expect([code, stderr]).toEqual([0, expect.stringMatching(WAITING)])
+      expect(stderr).toContain('ottla: the identity provider is back\n')
+    }
+    expect(ended.slice(1).map(({ stdout }) => stdout)).toEqual(Array(2).fill('before\nduring\n'))
+  })
+
+  it('do not wait beyond a timeout that the user has set', async () => {
+    const { provider, address, login } = await secured()
+    provider.answer = [503, {}]
+    const properties = words('-X', { ...login, ...SECRET, 'default.api.timeout.ms': '100' })
+    const { code, stderr } = await tool(['produce', 't', '-v', 'a', '-b', address, ...properties])
+    expect([code, stderr]).toEqual([1, expect.not.stringMatching(WAITING)])
   })
 })
 

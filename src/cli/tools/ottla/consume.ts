@@ -12,6 +12,7 @@ import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ageOf, TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
+import { awaitProvider } from './await-provider.ts'
 import { type ClientCommand, partitionNumbers } from './command.ts'
 import { warnOfGaps } from './gaps.ts'
 import { recordOutput, recordOutputOptions } from './record-output.ts'
@@ -59,6 +60,7 @@ export const command: ClientCommand = {
       },
       async run(client, options, context) {
         const { terminal, complain, world } = context
+        const giveUp = awaitProvider(client, (text) => complain(`ottla: ${text}`))
         const nowMs = world.clock.now()
         const output = recordOutput(client, options, terminal.isInteractive, complain)
         const groupId = options.one('group')
@@ -104,6 +106,7 @@ export const command: ClientCommand = {
         let isStopped = false
         terminal.onStop(() => {
           isStopped = true
+          giveUp()
         })
         let count = 0
         while (!isStopped && count < maxCount) {

@@ -19,6 +19,7 @@ import { Progress } from '../input/progress.ts'
 import { Sender } from '../input/sender.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { ToolFailure } from '../tool-failure.ts'
+import { awaitProvider } from './await-provider.ts'
 import type { ClientCommand } from './command.ts'
 import { CONFLICT, FailureWithCode } from './exit-codes.ts'
 import { done, type Output } from './output.ts'
@@ -100,10 +101,11 @@ async function produce(
   }
   const expectedOffset = expectedOffsetIn(options, sending.acks)
   const sender = new Sender(client, sending)
-  const complete = await completerOf(options, encodersIn(client))
   const value = options.one('value')
   const input = value === undefined ? openInput(terminal, path) : undefined
   const progress = new Progress(terminal, world.clock, input?.sizeBytes)
+  awaitProvider(client, note)
+  const complete = await completerOf(options, encodersIn(client))
   const isTyped = input !== undefined && path === undefined && terminal.isTyped
   if (isTyped) terminal.complain('each line is a record; Ctrl-D ends\n')
   async function* chunks(): AsyncGenerator<Buffer> {

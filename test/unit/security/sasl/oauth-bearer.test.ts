@@ -1,6 +1,6 @@
 import { createHmac, generateKeyPairSync, type KeyObject, randomUUID, sign } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer, type Server } from 'node:http'
+import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { httpGet } from '../../../../src/env/node/http-get.ts'
+import { httpGet, redirected } from '../../../../src/env/node/http-get.ts'
 import { SaslFailure } from '../../../../src/security/sasl/exchange.ts'
 import { KeySet } from '../../../../src/security/sasl/key-set.ts'
 import { OauthBearerExchange } from '../../../../src/security/sasl/oauth-bearer.ts'
@@ -156,6 +156,25 @@ describe('tokens', () => {
     expect(await refusalOf(broker, token({ exp: nowSeconds() - 5 }))).toBeUndefined()
   })
 
+  test.each<[string, Claims]>([
+    ['of 300 KiB', { groups: Array.from({ length: 15_000 }, (_, at) => `group-${at + 1e6}`) }],
+    ['from a clock that is ahead', { iat: nowSeconds() + 600 }],
+    ['with null as scope', { scope: null }],
+    ['with an object as scope', { scope: { orders: 'read' } }],
+  ])('are accepted as in Kafka: %s', async (_, claims) => {
+    expect(await refusalOf(await startWithFile(), token(claims))).toBeUndefined()
+  })
+
+  test.each<[string, object, boolean]>([
+    ['sign and verify', { key_ops: ['sign', 'verify'] }, true],
+    ['sign', { key_ops: ['sign'] }, true],
+    ['encrypt', { key_ops: ['encrypt'] }, false],
+    ['its private part', { ...jwk(rsa.privateKey), key_ops: ['sign'] }, false],
+  ])('of a key with %s', async (_, more, isAccepted) => {
+    writeFileSync(keyFile, keySet({ ...jwk(rsa.publicKey, 'rsa'), ...more }))
+    expect((await refusalOf(await startWithFile(), token())) === undefined).toBe(isAccepted)
+  })
+
   const strangersSignature = (signed: Buffer) => sign('sha256', signed, strangerRsa.privateKey)
   const sharedSecret = (signed: Buffer) => {
     const pem = rsa.publicKey.export({ type: 'spki', format: 'pem' })
@@ -165,7 +184,6 @@ describe('tokens', () => {
     ['expired', () => token({ exp: nowSeconds() - 60 }), /"exp" is \d+ s in the past/],
     ['without an expiry time', () => token({ exp: undefined }), /"exp" is missing/],
     ['not yet valid', () => token({ nbf: nowSeconds() + 60 }), /"nbf" is \d+ s in the future/],
-    ['issued in the future', () => token({ iat: nowSeconds() + 60 }), /"iat"/],
     ['without an issue time', () => token({ iat: undefined }), /"iat"/],
     ['for others', () => token({ aud: 'wiki' }), /"aud" is "wiki", .*audience is "others,ottla"/],
     ['for nobody', () => token({ aud: undefined }), /"aud" is missing, but/],
@@ -176,12 +194,12 @@ describe('tokens', () => {
     ],
     ['without a subject', () => token({ sub: undefined }), /"sub"/],
     ['with an empty subject', () => token({ sub: ' ' }), /"sub"/],
-    ['with an invalid scope', () => token({ scope: 7 }), /"scope"/],
+    ['with an invalid scope', () => token({ scope: [7] }), /"scope"/],
     ['signed by another key', () => token({}, undefined, strangersSignature), /signature/],
     ['of an unknown key', () => token({}, { alg: 'RS256', kid: 'x' }), /no applicable key/],
     ['without a signature', () => unsigned(), /"alg"/],
     ['signed with the public key', () => token({}, { alg: 'HS256' }, sharedSecret), /"alg"/],
-    ['with too many values', () => token({ groups: Array(10_000).fill(0) }), /10000 JSON values/],
+    ['with too many values', () => token({ groups: Array(100_000).fill(0) }), /100000 JSON values/],
     ['malformed', () => 'abc', /not a JSON Web Token/],
     [
       'altered',
@@ -226,7 +244,7 @@ describe('tokens', () => {
     const unusable = [
       jwk(weak.publicKey, 'weak'),
       { kty: 'RSA', kid: 'broken', e: 'AQAB' },
-      { ...jwk(strangerRsa.publicKey, 'signing'), key_ops: ['sign', 'verify'] },
+      { ...jwk(strangerRsa.publicKey, 'signing'), key_ops: ['encrypt'] },
     ]
     writeFileSync(keyFile, `\ufeff${keySet(...unusable, jwk(rsa.publicKey))}`)
     const broker = await startWithFile()
@@ -286,7 +304,7 @@ describe('the exchange (RFC 7628)', () => {
     ['another scheme', 'n,,\x01auth=Basic abc\x01\x01'],
     ['an early end', 'n,,\x01auth=Bearer abc\x01'],
     ['an extension without a value', 'n,,\x01auth=Bearer abc\x01odd\x01\x01'],
-    ['too much', `n,,\x01auth=Bearer ${'a'.repeat(65_536)}\x01\x01`],
+    ['too much', `n,,\x01auth=Bearer ${'a'.repeat(2 ** 20)}\x01\x01`],
   ])('%s is malformed', async (_, text) => {
     const step = new OauthBearerExchange(ann, () => undefined).step(Buffer.from(text))
     await expect(step).rejects.toThrow(SaslFailure)
@@ -362,6 +380,39 @@ describe('keys fetched by HTTP', () => {
     const { port } = server.address() as AddressInfo
     return `http://user:pass@127.0.0.1:${port}/keys`
   }
+
+  test('may be behind redirects, but not in a file, a loop, or plain HTTP after HTTPS', async () => {
+    const logins: unknown[] = []
+    const listen = async (respond: RequestListener) => {
+      const server = createServer(respond)
+      await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
+      cleanUp.push(() => server.close())
+      return `127.0.0.1:${(server.address() as AddressInfo).port}`
+    }
+    const keys = await listen(({ headers }, response) => {
+      logins.push(headers.authorization)
+      response.end(published)
+    })
+    const targets: Record<string, string> = {
+      '/old': 'new',
+      '/new': `http://${keys}/`,
+      '/file': pathToFileURL(keyFile).href,
+      '/loop': '/loop',
+    }
+    const first = await listen(({ url = '' }, response) => {
+      response.writeHead(302, { location: targets[url] }).end()
+    })
+    const broker = await start({ 'sasl.oauthbearer.jwks.endpoint.url': `http://u:p@${first}/old` })
+    expect(await refusalOf(broker, token())).toBeUndefined()
+    expect(new Set(logins)).toEqual(new Set([undefined]))
+    const get = (path: string) =>
+      httpGet(new URL(`http://${first}${path}`), { timeoutMs: 30_000, maxBytes: 1 << 20 })
+    await expect(get('/file')).rejects.toThrow('other than HTTP or HTTPS')
+    await expect(get('/loop')).rejects.toThrow('more than 5 times')
+    const secure = new URL(`https://${first}/`)
+    expect(() => redirected(secure, `http://${keys}/`)).toThrow('from HTTPS to HTTP')
+    expect(redirected(secure, `//${keys}/`).href).toBe(`https://${keys}/`)
+  })
 
   const unreadable = () =>
     log.filter(({ message }) => message === 'the keys for verifying tokens cannot be read')
