@@ -40,7 +40,10 @@ export class S3Server {
   matches = (given: string, etag: string | undefined) => given === etag
   endpoint = ''
 
-  static async start(host = HOST): Promise<S3Server> {
+  static async start(
+    host = HOST,
+    atEnd: (close: () => void) => void = onTestFinished,
+  ): Promise<S3Server> {
     const s3 = new S3Server()
     const server = createServer((request, response) => {
       buffer(request).then(
@@ -49,7 +52,7 @@ export class S3Server {
       )
     })
     await once(server.listen(0, host), 'listening')
-    onTestFinished(() => void server.close().closeAllConnections())
+    atEnd(() => void server.close().closeAllConnections())
     s3.endpoint = `http://${host}:${(server.address() as AddressInfo).port}`
     return s3
   }

@@ -11,8 +11,8 @@ export const ottlaMain =
   process.env['OTTLA_MAIN'] ?? fileURLToPath(new URL('../../dist/main.js', import.meta.url))
 
 /** Starts Ottla as a user would, with the default flush policy. */
-export async function startOttla(settings: Settings): Promise<BrokerProcess> {
-  const server = ottlaProcess(settings, await freePort())
+export async function startOttla(settings: Settings, port?: number): Promise<BrokerProcess> {
+  const server = ottlaProcess(settings, port ?? (await freePort()))
   await startOrCleanUp(server)
   return server
 }
