@@ -205,6 +205,12 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'pipeline-snapshots': YEAR,
   'pipeline-pooled': [...YEAR, ...own('servers/pgbouncer.ts', 'servers/standby.ts')],
   poolers: [...PIPELINE, ...own('pipeline/', 'servers/pgbouncer.ts')],
+  outages: [
+    ...POSTGRES,
+    ...connect('converters/registry/'),
+    ...below('src', 'mirror/', 'client/oauth/', 'env/node/stores/', 'services/push/'),
+    ...own('outages/'),
+  ],
   promotions: [...POSTGRES, ...own('pipeline/')],
   cdc: ['examples/cdc/', 'src/services/connect/', ...own('cdc/')],
   'release-kafkajs': [...CLIENT, ...RELEASE],

@@ -660,6 +660,9 @@ const whole: readonly Suite[] = [
       'pipeline/poolers.ts',
     ),
   ),
+  behindPgBouncer(
+    onPostgres('outages', 'outside servers that fail or go back in time', 'outages/outages.ts'),
+  ),
   onPostgres('promotions', 'standbys that are promoted under pgbench', 'pipeline/promotions.ts'),
   {
     ...onPostgres(

@@ -113,6 +113,8 @@ export const KEPT = {
     'the same subject as its CA',
     'Unsigned OAUTHBEARER',
     'Broken keys of a JWKS',
+    'whose private part is in the JWKS',
+    'A token may have 1 MiB',
     'loses its last SCRAM credential',
   ],
   'it belongs to a feature of Ottla that has to be asked for': [

@@ -9,6 +9,7 @@ import { warningsOfGaps } from '../../src/services/connect/postgres/source/gaps/
 import { isKnownTable } from '../../src/services/connect/postgres/source/history/known-table.ts'
 import { warningsOfHistory } from '../../src/services/connect/postgres/source/history/warnings.ts'
 import { storedOffsetOf } from '../../src/services/connect/postgres/source/offset.ts'
+import { lastSentOf } from '../../src/services/connect/postgres/source/restores.ts'
 import { settingsOf } from '../../src/services/connect/postgres/source/settings.ts'
 import {
   tableNameOf,
@@ -98,4 +99,11 @@ it('format 14 opens with the timeline of a Postgres source', () => {
     timeline: 2,
     timeline_lsn: 50_331_744,
   })
+})
+
+it('format 15 opens with the last transaction of a Postgres source', () => {
+  const offset = recorded<JsonObject>('format-15', 'postgres-source')
+  const stored = storedOffsetOf('a', [{ partition: { server: 'a' }, offset }])!
+  const sent = lastSentOf(stored, settingsOf({ 'publication.name': 'postgres' }))
+  expect(sent?.commit).toEqual({ lsn: expect.any(Number), id: expect.stringMatching(/^\d+ \d+$/) })
 })
