@@ -16,7 +16,7 @@ export const SETS = {
   /** Long simulations, models, clusters of processes and walks through the manual. */
   slow: [
     'test/{cluster,operator,slow}/**/*.test.ts',
-    'test/sim/{bad-disk,breakages,cluster,compacted-replicas,enumeration,failover,first-node,histories,metadata-damage,quorum,simulate}.test.ts',
+    'test/sim/{bad-disk,breakages,clocks,cluster,compacted-replicas,enumeration,failover,first-node,histories,metadata-damage,quorum,retries,simulate,slow-links}.test.ts',
     'test/sim/services/simulate.test.ts',
     'test/docs/{examples,first-pages,twins}.test.ts',
     'test/hostile/fuzz.test.ts',
@@ -45,7 +45,8 @@ export const SETS = {
         'cut-crash,damaged-wal,healing-crash,log-manager,model,open-files,read,truncation,two-disks',
       'broker/metrics': 'metrics,uncommitted-lag',
       'broker/quorum': 'sole-voter-log',
-      'broker/replica': 'back-pressure,delivery-property,fetch-sessions,misplaced-keys,replication,session-order',
+      'broker/replica':
+        'back-pressure,delivery-property,fetch-sessions,follower-plan,misplaced-keys,replication,session-order',
       'broker/server': 'forwarding,limits,node-logins,sasl,secure-cluster,tls',
       'broker/share': 'acquirer,subscribed-records,waiting-dead-letters',
       'broker/tiered': 'local-faults,probe,reading',

@@ -155,6 +155,21 @@ tests:
             exp_annotations:
               summary: The nodes of ottla differ in cluster-wide settings. ottla cluster info names them.
 
+  - name: a wrong clock raises an alert, unless it is soon corrected
+    interval: 1m
+    input_series:
+      - { series: 'ottla_wrong_clocks{job="ottla",instance="a"}', values: 0 1x2 0x5 1x10 }
+    alert_rule_test:
+      - { alertname: OttlaClocksDiffer, eval_time: 3m, exp_alerts: [] }
+      - alertname: OttlaClocksDiffer
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: warning }
+            exp_annotations:
+              summary: >-
+                The clocks of ottla differ by over a minute, and retention may stand still.
+                ottla cluster info names the nodes.
+
   - name: a limit raises an alert until it is raised, unless its entries make room
     interval: 1m
     input_series:

@@ -156,6 +156,8 @@ export class Broker {
     const nowMs = this.#parts.connectionClock.now()
     const expired = this.certificates.find(({ isOwn, endMs }) => isOwn && endMs < nowMs)
     const reasons = expired === undefined ? [] : [expiryText(expired, nowMs)]
+    const { text } = metadataLog.progress
+    if (text !== undefined && lifecycle?.lease.isValid !== true) reasons.push(text)
     if (metadataLog.leaderId === -1) reasons.push('no contact with a quorum of controllers')
     if (lifecycle?.isFenced) reasons.push('the controller has fenced this broker')
     else if (lifecycle?.lease.isValid === false) {
@@ -433,7 +435,9 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     if (server !== undefined) open.ofClients.push(...(await server.listen()))
     options.onStep?.('waiting for a quorum of controllers')
     parts.timeouts?.start()
+    parts.metadataLog.progress.onProgress = (text) => options.onStep?.(text)
     await controller.start()
+    parts.metadataLog.progress.onProgress = () => undefined
     watchNodeLogin(options, parts)
     parts.autoJoin?.start()
     // A disk that lacks the last registration of its own broker is an old copy.

@@ -19,10 +19,11 @@ import { TransactionCoordinator } from './txn/transaction-coordinator.ts'
 /** Creates the services for clients: groups, transactions and share groups. */
 export function makeCoordinators(
   options: BrokerOptions,
-  { brokerId, metadata, brokerAt, replicas, controller }: ReturnType<typeof makeNode>,
+  { brokerId, metadata, brokerAt, replicas, controller, clocks }: ReturnType<typeof makeNode>,
 ) {
   const { env, config, connectionClock = env.clock, clusterClock = env.clock } = options
   const { clock, random, logger } = env
+  const expiryTimeMs = () => clocks.expiryTimeOf(brokerId)
   // Separate connections, so that requests that wait for replicas do not delay the others.
   const persisters = new BrokerPeers(brokerAt)
   const leaders = new BrokerPeers(brokerAt)
@@ -49,6 +50,7 @@ export function makeCoordinators(
     internalTopics: controller.topics,
     shareCoordinator,
     retryClock: clusterClock,
+    expiryTimeMs,
   })
   const partitionLeaders = new PartitionLeaders({
     clock: clusterClock,
@@ -86,6 +88,7 @@ export function makeCoordinators(
   const transactions = new TransactionCoordinator({
     clock,
     retryClock: clusterClock,
+    expiryTimeMs,
     logger: logger.child({ room: 'txn' }),
     config,
     metadata,

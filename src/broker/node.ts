@@ -8,6 +8,7 @@ import {
 } from '../config/listeners.ts'
 import { hasRole, isAlone, servedListeners } from '../config/node-roles.ts'
 import { NodeLogin, type NodeLoginOptions } from '../security/node-login.ts'
+import { ClockComparison } from './clock-comparison.ts'
 import { BrokerLifecycle, type BrokerLifecycleOptions } from './controller/broker-lifecycle.ts'
 import { BrokerPresence } from './controller/broker-presence.ts'
 import { Controller } from './controller/controller.ts'
@@ -47,6 +48,8 @@ export interface OpenListeners {
 
 /** A single broker is called on its port for clients, who must not be able to stop it later on. */
 const PLAIN_HEED_MS = 10_000
+/** A leader answers each fetch sooner, so a connection that is silent for this long is in doubt. */
+const STALLED_MS = 1_000
 
 /** What the steps of `makeNode` share. */
 type NodeContext = ReturnType<typeof makeContext>
@@ -90,7 +93,7 @@ export function makeNode(
   const listenerName = nodeListeners(config).ofBrokers?.name ?? ''
   const brokerAt = (id: number) =>
     new MovingPeer(brokers, () => metadata.current.brokers.get(id)?.endpoints.get(listenerName))
-  leaveFencedBrokers(metadata, brokers, listenerName)
+  renewConnections(node, brokers, listenerName)
   const replicas: ReplicaManager = makeReplicas(node, channel, lifecycle, brokerAt)
   // The replicas must subscribe to the metadata before the coordinators, so that the log of a
   // partition is already being opened when a coordinator learns of it.
@@ -120,6 +123,7 @@ export function makeNode(
     guard,
     missingVoters: makeMissingVoters(node, metadataLog, brokerAt, controllers),
     timeouts,
+    clocks: node.clocks,
     peers: [brokers, controllers],
     ...makeReviews(node, metadataLog, channel, { brokers, controllers, listenerName }),
   }
@@ -127,7 +131,16 @@ export function makeNode(
 
 /** Creates the parts that check the settings and addresses of nodes, and internal topics. */
 function makeReviews(
-  { env, config, clock, connectionClock, brokerId, metadata, readFile = noFile }: NodeContext,
+  {
+    env,
+    config,
+    clock,
+    connectionClock,
+    brokerId,
+    metadata,
+    clocks,
+    readFile = noFile,
+  }: NodeContext,
   metadataLog: RaftDriver,
   channel: ControllerChannel | undefined,
   peers: Pick<SettingsWatchOptions, 'brokers' | 'controllers' | 'listenerName'>,
@@ -135,7 +148,7 @@ function makeReviews(
   const logger = env.logger.child({ room: 'controller' })
   const shared = { clock: connectionClock ?? clock, logger, config, brokerId, metadata }
   const voters = () => metadataLog.raft.voters.voters
-  const settingsWatch = new SettingsWatch({ ...shared, ...peers, voters, readFile })
+  const settingsWatch = new SettingsWatch({ ...shared, ...peers, voters, clocks, readFile })
   const leaderId = () => metadataLog.leaderId
   const reachability = new Reachability({ ...shared, ...peers, voters, leaderId })
   const replicaReview =
@@ -166,7 +179,17 @@ function makeContext(options: BrokerOptions, logs: LogManager, isController: () 
       })
   const sessionMsOf = (id: number) =>
     timeouts?.sessionMsOf(id) ?? config.get('broker.session.timeout.ms')
-  return { ...options, clock, logs, firstDirectory, brokerId, metadata, timeouts, sessionMsOf }
+  const clocks = new ClockComparison({
+    clock,
+    logger: env.logger.child({ room: 'controller' }),
+    nodeId: brokerId,
+    isShared: isAlone(config) || mayFail !== undefined,
+  })
+  logs.tasks.ownTimeMs = () => clocks.expiryTimeOf(brokerId)
+  logs.tasks.othersLackRoom = () =>
+    [...metadata.current.brokers.values()].some(({ lacksRoom }) => lacksRoom)
+  const parts = { clock, logs, firstDirectory, brokerId, metadata, timeouts, sessionMsOf, clocks }
+  return { ...options, ...parts }
 }
 
 function makePeers(node: NodeContext, login: NodeLogin | undefined): Peers {
@@ -271,7 +294,7 @@ function makeLifecycle(
 }
 
 function makeReplicas(
-  { env, config, clock, logs, brokerId, metadata, sessionMsOf }: NodeContext,
+  { env, config, clock, logs, brokerId, metadata, sessionMsOf, clocks }: NodeContext,
   channel: ControllerChannel | undefined,
   lifecycle: BrokerLifecycle | undefined,
   brokerAt: (id: number) => MovingPeer,
@@ -284,6 +307,7 @@ function makeReplicas(
     logs,
     metadata,
     brokerId,
+    clocks,
     alterations: channel ?? noFollowers,
     isInTouch: () => lifecycle?.lease.isValid ?? true,
     hasYielded: () => lifecycle?.lease.hasYielded ?? false,
@@ -318,15 +342,26 @@ function makeController(
   })
 }
 
-/** Fails the requests to a broker when it is fenced, since it may hang. */
-function leaveFencedBrokers(metadata: MetadataStore, peers: Peers, listenerName: string): void {
+/**
+ * Fails the requests to a broker when it is fenced, since it may hang. Once a broker is back, it and
+ * the others give up the stalled connections between them: TCP may wait many seconds before it tries
+ * those again.
+ */
+function renewConnections(
+  { metadata, brokerId }: NodeContext,
+  peers: Peers,
+  listener: string,
+): void {
   let before = metadata.current.brokers
   metadata.subscribe(() => {
     const { brokers } = metadata.current
     if (brokers === before) return
-    for (const { brokerId, fenced, endpoints } of brokers.values()) {
-      const endpoint = endpoints.get(listenerName)
-      if (fenced && before.get(brokerId)?.fenced === false && endpoint) peers.interrupt(endpoint)
+    for (const [id, broker] of brokers) {
+      const [was, endpoint] = [before.get(id), broker.endpoints.get(listener)]
+      if (was === undefined || was === broker || endpoint === undefined) continue
+      if (broker.fenced && !was.fenced) peers.interrupt(endpoint)
+      if (id === brokerId || !broker.fenced)
+        peers.interrupt(id === brokerId ? undefined : endpoint, STALLED_MS)
     }
     before = brokers
   })

@@ -17,7 +17,7 @@ import { unlessSilent } from './quorum/missing-voters.ts'
 import { isNoResponse } from './quorum/start-watch.ts'
 import type { SettingsWatchOptions } from './settings-watch.ts'
 
-export type ReachabilityOptions = Omit<SettingsWatchOptions, 'logger' | 'readFile'> & {
+export type ReachabilityOptions = Omit<SettingsWatchOptions, 'logger' | 'readFile' | 'clocks'> & {
   readonly leaderId: () => number
 }
 

@@ -8,6 +8,7 @@ import { type Difference, differencesOf, valuesText } from '../config/cluster/di
 import type { NodeSettings } from '../config/cluster/node-settings.ts'
 import { type Clock, type Logger, NetworkError, type Timer } from '../env/env.ts'
 import type { ReadFile } from '../security/listener-tls.ts'
+import type { ClockComparison, WrongClock } from './clock-comparison.ts'
 import type { MetadataView } from './metadata/image.ts'
 import { ownSettings } from './own-settings.ts'
 import { describeNode, nodeToWire } from './peer/describe-node.ts'
@@ -18,6 +19,7 @@ export interface SettingsWatchOptions {
   readonly logger: Logger
   readonly config: BrokerConfig
   readonly readFile: ReadFile
+  readonly clocks: ClockComparison
   readonly brokerId: number
   readonly metadata: MetadataView
   /** The name of the listener on which brokers reach each other. */
@@ -30,8 +32,13 @@ export interface SettingsWatchOptions {
 const SOON_MS = 200
 /** The metadata does not show the restart of a node that is only a controller, so it is polled. */
 const INTERVAL_MS = 60_000
+/** The interval while a clock is wrong, since retention may be waiting for it. */
+const WRONG_CLOCK_MS = 5_000
 
-/** Compares the cluster-wide settings of all nodes that are in service, and logs where they differ. */
+/**
+ * Compares the cluster-wide settings and the wall clocks of all nodes that are in service, and logs
+ * where they differ.
+ */
 export class SettingsWatch {
   /** The result of the last comparison. */
   differences: readonly Difference[] = []
@@ -54,6 +61,7 @@ export class SettingsWatch {
     const { metadata } = this.#options
     let { controllerId } = metadata.current
     this.#isRunning = true
+    this.#options.clocks.onJump = () => this.#compareWithin(0)
     metadata.subscribe((image, { brokersChanged, brokerConfigsChanged }) => {
       if (brokerConfigsChanged) this.#configsOffset = image.offset
       if (!brokersChanged && !brokerConfigsChanged && image.controllerId === controllerId) return
@@ -75,7 +83,12 @@ export class SettingsWatch {
     const listeners = [...brokers.values()].flatMap(({ brokerId: nodeId, fenced, endpoints }) =>
       fenced ? [] : [...endpoints].map(([name, { host, port }]) => ({ nodeId, name, host, port })),
     )
-    return { describeNode: nodeToWire({ ...this.own, metadataOffset, listeners }) }
+    const wallMs = this.#options.clocks.ownMs
+    return { describeNode: nodeToWire({ ...this.own, metadataOffset, wallMs, listeners }) }
+  }
+
+  get wrongClocks(): readonly WrongClock[] {
+    return this.#options.clocks.wrongClocks
   }
 
   get own(): NodeSettings {
@@ -87,7 +100,7 @@ export class SettingsWatch {
   /** Updates `differences`, and resolves to true if they cover all brokers that are in service. */
   readonly compare = coalesceCalls(async () => {
     if (!this.#isRunning) return false
-    const { brokerId, metadata, listenerName, brokers, controllers, voters } = this.#options
+    const { brokerId, metadata, listenerName, brokers, controllers, voters, clocks } = this.#options
     const registered = metadata.current.brokers
     const ofBrokers = [...registered.values()]
       .filter((broker) => !broker.fenced && broker.brokerId !== brokerId)
@@ -101,7 +114,8 @@ export class SettingsWatch {
     if (!this.#isRunning) return false
     this.#others = answers.flatMap((node) => node ?? [])
     this.#report(this.#others.length === 0 ? [] : differencesOf([this.own, ...this.#others]))
-    this.#compareWithin(INTERVAL_MS)
+    clocks.compare(answers.length, new Set([...registered.keys(), ...voters().map(({ id }) => id)]))
+    this.#compareWithin(clocks.wrongClocks.length > 0 ? WRONG_CLOCK_MS : INTERVAL_MS)
     return !answers.slice(0, ofBrokers.length).includes(undefined)
   })
 
@@ -111,11 +125,13 @@ export class SettingsWatch {
     id: number,
     endpoint: Endpoint | undefined,
   ): Promise<NodeSettings | undefined> {
-    const { config, logger, listenerName, brokers } = this.#options
+    const { config, logger, listenerName, brokers, clocks } = this.#options
     const timeoutMs = config.get('controller.quorum.request.timeout.ms')
     try {
       if (!endpoint) throw new NetworkError('EHOSTUNREACH', `it has no listener ${listenerName}`)
+      const noteClock = clocks.asking(id)
       const node = await describeNode(peers, id, endpoint, timeoutMs)
+      noteClock(node.wallMs)
       if (node.metadataOffset >= this.#configsOffset) return node
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof KafkaError)) throw error

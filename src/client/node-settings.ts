@@ -1,4 +1,4 @@
-import { type Difference, differencesOf } from '../config/cluster/differences.ts'
+import type { Difference } from '../config/cluster/differences.ts'
 import { type NodeSettings, settingsOfEntries } from '../config/cluster/node-settings.ts'
 import { throwIfError } from './broker-error.ts'
 import { describeConfigs, ResourceType } from './configs.ts'
@@ -14,18 +14,19 @@ export async function describeNodeSettings(
   return nodeIds.map((id, at) => settingsOfEntries(id, entries[at] ?? []))
 }
 
-/**
- * Returns the cluster-wide keys in which nodes differ. A broker of Ottla answers that itself, also
- * for controllers and secrets. If it cannot, or is Kafka's, the configs of `nodeIds` are compared.
- */
-export async function describeDifferences(
-  client: KafkaClient,
-  nodeIds: readonly number[] | Promise<readonly number[]>,
-): Promise<readonly Difference[]> {
+export interface NodeDifferences {
+  /** The nodes whose wall clocks are far from that of the majority. */
+  readonly wrongClocks: readonly { readonly nodeId: number; readonly aheadMs: number }[]
+  /** Null if the broker could not ask all others, or is Kafka's. */
+  readonly differences: readonly Difference[] | null
+}
+
+/** Asks a broker for the clocks and keys in which nodes differ, including controllers and secrets. */
+export async function describeDifferences(client: KafkaClient): Promise<NodeDifferences> {
   const resources = [{ resourceType: ResourceType.broker, resourceName: '', configurationKeys: [] }]
-  const { results, differences } = await client.withRetries(() =>
+  const { results, differences, wrongClocks } = await client.withRetries(() =>
     client.send('DescribeConfigs', { resources, includeDifferences: true }),
   )
   for (const result of results) throwIfError(result)
-  return differences ?? differencesOf(await describeNodeSettings(client, await nodeIds))
+  return { wrongClocks, differences }
 }

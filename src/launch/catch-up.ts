@@ -26,10 +26,21 @@ export class CatchUp {
     ]
     if (behind.length > 0) {
       const examples = behind.slice(0, MAX_EXAMPLES).join(', ')
-      reasons.push(`replicas that are not in sync yet: ${behind.length}, such as ${examples}`)
+      reasons.push(
+        `replicas that are not in sync yet: ${behind.length}, such as ${examples}${this.#recordsLeft()}`,
+      )
     }
     this.#isDone = reasons.length === 0 && !hasLeaderless
     return reasons
+  }
+
+  #recordsLeft(): string {
+    const lags = this.#broker.replicas.followerLags()
+    const count = lags.reduce(
+      (sum, { partition, lag }) => sum + (partition.isElectable ? 0 : lag),
+      0,
+    )
+    return count === 0 ? '' : `; records left to copy: ${count}`
   }
 
   /**

@@ -6,6 +6,8 @@ import { FrameMemory } from './frame-memory.ts'
 export interface FramedConnectionOwner {
   /** Called with a complete frame, without its length field. The owner may keep it. */
   arrived(frame: Buffer): void
+  /** Called when bytes have arrived that complete no frame. */
+  arriving?(sizeBytes: number): void
   /** Called at most once when the connection ends, but not after `destroy`. */
   ended(reason: string): void
 }
@@ -42,6 +44,11 @@ export class FramedConnection implements SocketReceiver {
     if (this.#open) this.#socket.write(chunks)
   }
 
+  /** While bytes wait to be sent, a number that changes whenever some have left; otherwise -1. */
+  get sendProgress(): number {
+    return this.#socket.queuedBytes > 0 ? this.#socket.writeProgress : -1
+  }
+
   destroy(): void {
     if (!this.#open) return
     this.#open = false
@@ -67,6 +74,7 @@ export class FramedConnection implements SocketReceiver {
         this.#owner.arrived(borrowed ? Buffer.from(frame) : frame)
       }
       if (this.#open) decoder.keepRest()
+      if (this.partialBytes > 0) this.#owner.arriving?.(length)
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error
       this.#end(error.message)

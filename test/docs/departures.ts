@@ -100,6 +100,7 @@ export const KEPT = {
     'After an unclean election',
     'A follower joins the ISR',
     '`delete.retention.ms` counts',
+    'Only leaders apply retention',
     'A new cluster begins',
     'Eligible leader replicas',
     'The look-up of the largest',

@@ -50,7 +50,9 @@ async function put(run: Machines, pairs: string, acks: -1 | 1 = -1): Promise<voi
 
 function compacted(run: Machines, ...ids: number[]): Promise<void> {
   return run.until(() =>
-    ids.every((id) => logOn(run, id).compaction.cleanedOffset === logOn(run, id).logEndOffset - 1),
+    ids.every(
+      (id) => logOn(run, id).compaction.cleanerCheckpoint === logOn(run, id).logEndOffset - 1,
+    ),
   )
 }
 
@@ -159,6 +161,52 @@ describe('a node on an old copy of its disk', () => {
     run.cutPower(2)
     await run.start(2)
     expect(await loadedOn(run, 2)).toBe('b=1 c=1 d=1 z=0')
+    expect([run.setAside(2)[0]?.values, run.gauge(2, UNCONFIRMED)]).toEqual(['11', 1])
+  })
+
+  it('does not bring it back if the leader crashes right after it has dropped the tombstone', async () => {
+    const run = await goBack(async (run) => {
+      await put(run, 'a= c=1 d=1')
+      const { compaction } = logOn(run, 1)
+      const replace = compaction.replaceSegments.bind(compaction)
+      vi.spyOn(compaction, 'replaceSegments').mockImplementation(async (replacement) => {
+        const isReplaced = await replace(replacement)
+        if (compaction.bounds.current.droppedOffset === 0) return isReplaced
+        run.node(1).crash('process')
+        return new Promise(() => undefined)
+      })
+      while (run.node(1).isUp) {
+        await put(run, 'z=0')
+        await run.pass(1_000)
+      }
+      await run.stop(2)
+      await run.start(1)
+      expect(boundsOn(run, 1).droppedOffset).toBeGreaterThan(2)
+    })
+    expect(await loadedOn(run, 2)).toBe('b=1 c=1 d=1 z=0')
+  })
+
+  it('does not bring it back if the leader drops the tombstone between its comparison and its read', async () => {
+    const run = await goBack(async (run) => {
+      await deleteA(run)
+      // The comparison uses `current`, and the records come with `offered`.
+      const { bounds } = logOn(run, 1).compaction
+      const { current, offered } = bounds
+      vi.spyOn(bounds, 'offered', 'get').mockReturnValue(offered)
+      bounds.current = { ...current, droppedOffset: 0 }
+    })
+    expect(await loadedOn(run, 2)).toBe('b=1 c=1 d=1 z=0')
+    expect(copies(run)).toEqual([0, 0, 1])
+  })
+
+  it('keeps its former log if the new one has ended up with another branch', async () => {
+    const run = await goBack(deleteA)
+    await run.until(() => copies(run)[2] === 1 && logOn(run, 2).cutCount > 0)
+    // The leader goes on as one that was elected in the middle of its own copy.
+    const { bounds } = logOn(run, 1).compaction
+    bounds.current = { ...bounds.current, branchId: 9 }
+    await loadedOn(run, 2)
+    await run.pass(1_000)
     expect([run.setAside(2)[0]?.values, run.gauge(2, UNCONFIRMED)]).toEqual(['11', 1])
   })
 

@@ -71,7 +71,10 @@ export class DeletionWatch {
     const client = this.#run.clientOf(AGED)
     for (let number = 0; !isOver(); number++) {
       const ageMs = number < OLD_RECORDS ? RETENTION_MS - 1_000 : 0
-      const record = { value: `aged${number}`, timestampMs: EPOCH_MS + Math.floor(world.nowMs) - ageMs }
+      const record = {
+        value: `aged${number}`,
+        timestampMs: EPOCH_MS + Math.floor(world.nowMs) - ageMs,
+      }
       this.#young.push(record)
       const records = [{ key: null, value: Buffer.from(`<<${record.value}>>`) }]
       const batch = buildBatch({ records, timestampMs: record.timestampMs })

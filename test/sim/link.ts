@@ -1,7 +1,7 @@
 import type { World } from './world.ts'
 
-/** The most that one connection sends before the next gets its turn. */
-export const PACKET_BYTES = 16 * 1024
+/** How long one connection sends before the next gets its turn. */
+const TURN_MS = 25
 
 interface Packet {
   readonly sizeBytes: number
@@ -20,6 +20,10 @@ export class Link {
   constructor(world: World, megabits: number) {
     this.#world = world
     this.#bytesPerMs = megabits * 125
+  }
+
+  get packetBytes(): number {
+    return Math.min(64 * 1024, Math.ceil(TURN_MS * this.#bytesPerMs))
   }
 
   send(connection: object, sizeBytes: number, sent: () => void): void {

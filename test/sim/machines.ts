@@ -172,8 +172,13 @@ export class Machines {
   async read(): Promise<string> {
     await this.until(() => this.#leaderOf(ORDERS) !== undefined)
     const { log } = this.#leaderOf(ORDERS)!.replicaOf(ORDERS)!
-    const reading = log.read(log.logStartOffset, 1 << 20, log.logEndOffset, true)
-    return valuesIn(Buffer.concat((await this.finish(Promise.resolve(reading))).chunks)).join('')
+    let values = ''
+    for (let offset = log.logStartOffset, end = log.writtenOffset; offset < end; ) {
+      const slice = await this.finish(Promise.resolve(log.read(offset, 1 << 20, end, true)))
+      values += valuesIn(Buffer.concat(slice.chunks)).join('')
+      offset = Math.max(offset + 1, slice.nextOffset)
+    }
+    return values
   }
 
   setAside(id: number): { folder: string; values: string }[] {
@@ -193,6 +198,7 @@ export class Machines {
 
 /** Starts three brokers, of which the first `voters` are controllers too. */
 export async function threeNodes(options: {
+  readonly seed?: number
   readonly voters: number
   readonly replicas: readonly number[]
   readonly minInSync?: number
@@ -200,7 +206,7 @@ export async function threeNodes(options: {
   readonly settings?: Settings
   readonly isTiered?: boolean
 }): Promise<Machines> {
-  const run = new Machines()
+  const run = new Machines(options.seed)
   const tiering = options.isTiered ? new Tiering(run.world) : undefined
   const voters = Array.from({ length: options.voters }, (_, id) => `${id}@${controllerOf(id)}`)
   for (const id of [0, 1, 2]) {

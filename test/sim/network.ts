@@ -9,7 +9,7 @@ import {
   type SocketReceiver,
   TlsError,
 } from '../../src/env/env.ts'
-import { type Link, PACKET_BYTES } from './link.ts'
+import type { Link } from './link.ts'
 import type { SeededRandom } from './seeded-random.ts'
 import type { World } from './world.ts'
 
@@ -108,6 +108,11 @@ export class SimInternet implements Ways {
     this.#blockedPorts.clear()
     // Immediately, so that data sent later cannot overtake it.
     for (const arrive of late) arrive()
+  }
+
+  /** Unblocks all directions, but delivers nothing that was held back. Such connections then stall. */
+  dropBlocked(): void {
+    this.#blocked.clear()
   }
 
   pass(from: string, to: string, arrive: () => void): void {
@@ -299,7 +304,7 @@ class SimSocket implements Socket {
     if (resetOneIn > 0 && this.#random.oneIn(resetOneIn)) {
       this.#world.schedule(0, `${this.owner} is reset`, () => this.reset())
     }
-    const mostBytes = this.#link === undefined ? bytes.length : PACKET_BYTES
+    const mostBytes = this.#link?.packetBytes ?? bytes.length
     const sentMs = this.#world.nowMs
     this.#queuedBytes += bytes.length
     let position = 0

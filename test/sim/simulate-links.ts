@@ -123,7 +123,8 @@ class LinkSimulation {
     this.#isEnding = true
     await run.finish(beside)
     const kept = this.#endOffsets().reduce((sum, offset) => sum + offset, 0)
-    if (kept < this.#acknowledged) throw new Error(`${kept} of ${this.#acknowledged} records are left`)
+    if (kept < this.#acknowledged)
+      throw new Error(`${kept} of ${this.#acknowledged} records are left`)
   }
 
   /** The check `leaders-stay`, at each change of the metadata. */
@@ -184,7 +185,9 @@ class LinkSimulation {
 
   #endOffsets(): number[] {
     return Array.from({ length: PARTITIONS }, (_, index) => {
-      const replicas = this.#run.nodes.flatMap((node) => node.replicaOf({ topic: BULK, index }) ?? [])
+      const replicas = this.#run.nodes.flatMap(
+        (node) => node.replicaOf({ topic: BULK, index }) ?? [],
+      )
       const ends = new Set(replicas.map(({ log }) => log.logEndOffset))
       return replicas.length === 3 && ends.size === 1 ? [...ends][0]! : -1
     })
@@ -197,7 +200,9 @@ class LinkSimulation {
       image !== undefined &&
       image.offset === nodes[0]!.image?.offset &&
       [...image.topicsByName.values()].every(({ partitions }) =>
-        partitions.every((it) => it.leaderId >= 0 && it.inSyncReplicas.length === it.replicas.length),
+        partitions.every(
+          (it) => it.leaderId >= 0 && it.inSyncReplicas.length === it.replicas.length,
+        ),
       )
     const wait = async () => {
       while (!nodes.every(isInSync) || this.#endOffsets().includes(-1)) await world.sleep(100)

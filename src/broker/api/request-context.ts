@@ -77,9 +77,10 @@ export interface BrokerContext {
   readonly topicClients?: TopicClients
   /** What `ottla.like` has refused, or undefined without that key. */
   readonly likeRefusals?: LikeRefusals | undefined
-  /** Knows the cluster-wide settings in which nodes differ, and compares them again on request. */
+  /** Knows the settings and clocks in which nodes differ, and compares them again on request. */
   readonly settingsWatch?: {
     readonly differences: readonly Difference[]
+    readonly wrongClocks: readonly { readonly nodeId: number; readonly aheadMs: number }[]
     compare(): Promise<boolean>
   }
   readonly reachability?: {

@@ -13,6 +13,8 @@ export interface CoordinatorOptions {
   readonly clock: Clock
   /** The clock for retries and waits, which go on while a test stops `clock` (the default). */
   readonly retryClock?: Clock | undefined
+  /** Returns the time by which stored state expires. The default is that of `clock`. */
+  readonly expiryTimeMs?: (() => number) | undefined
   readonly logger: Logger
   readonly config: BrokerConfig
   readonly metadata: MetadataView

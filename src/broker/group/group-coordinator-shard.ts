@@ -65,6 +65,7 @@ export interface GroupCoordinatorShardOptions extends ProtocolOptions {
   readonly random: Random
   /** Schedules all patterns to be resolved again. */
   readonly refreshPatterns: () => void
+  readonly expiryTimeMs?: (() => number) | undefined
 }
 
 /** A regular expression with which members of a group subscribe. */
@@ -101,6 +102,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   readonly streams: StreamsOperations
   readonly #host: ShardHost<GroupRecord>
   readonly #clock: Clock
+  readonly #expiryTimeMs: () => number
   readonly #logger: Logger
   readonly #config: BrokerConfig
   readonly #rules: GroupRules
@@ -125,6 +127,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   constructor(options: GroupCoordinatorShardOptions) {
     this.#host = options.host
     this.#clock = options.clock
+    this.#expiryTimeMs = options.expiryTimeMs ?? (() => options.clock.now())
     this.#logger = options.logger
     this.#config = options.config
     this.#rules = options.rules
@@ -533,7 +536,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   /** Expires the offsets of a slice of the groups. The next slice follows at once. */
   #sweep(): readonly GroupRecord[] {
     this.#sweepRest ??= this.#groups.values()
-    const nowMs = this.#clock.now()
+    const nowMs = this.#expiryTimeMs()
     const records: GroupRecord[] = []
     for (let count = 0; count < GROUPS_PER_SWEEP && records.length < RECORDS_PER_SWEEP; count++) {
       const next = this.#sweepRest.next()

@@ -72,13 +72,23 @@ export class GroupCoordinator {
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
-    const { clock, random, config, logger, metadata } = options
+    const { clock, random, config, logger, metadata, expiryTimeMs } = options
     const rules = groupRulesOf(config)
     this.#rules = rules
     const groupCount = new GroupCount(clock, logger, config)
     this.limits = () => groupCount.limits()
     const refreshPatterns = () => this.#subscriptions.refreshSoon()
-    const parts = { clock, random, config, rules, logger, metadata, groupCount, refreshPatterns }
+    const parts = {
+      clock,
+      random,
+      config,
+      rules,
+      logger,
+      metadata,
+      groupCount,
+      refreshPatterns,
+      expiryTimeMs,
+    }
     const groups = new CoordinatorTopic(
       OFFSETS_TOPIC,
       options,

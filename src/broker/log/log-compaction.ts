@@ -25,9 +25,9 @@ export class LogCompaction {
   isUncleanable = false
   readonly #log: LogState
   readonly #parts: LogParts
-  #cleanedOffset = -1
-  /** The number of truncations of the log when `#cleanedOffset` was noted. */
-  #cleanedCutCount = 0
+  #checkpoint = -1
+  /** The number of truncations of the log when `#checkpoint` was noted. */
+  #checkpointCutCount = 0
 
   constructor(log: LogState, parts: LogParts) {
     this.#log = log
@@ -35,11 +35,12 @@ export class LogCompaction {
   }
 
   /**
-   * The offset below which this replica has compacted its log. After a start or a truncation, it is
-   * -1 until the cleaner has looked at the log.
+   * This log's entry in `cleaner-offset-checkpoint`, which followers report to their leader. After a
+   * start or a truncation, it is -1 until the cleaner has looked at the log. Unlike
+   * `bounds.current.cleanedOffset`, it counts only this replica's own compactions.
    */
-  get cleanedOffset(): number {
-    return this.#cleanedCutCount === this.#parts.changes.cutCount ? this.#cleanedOffset : -1
+  get cleanerCheckpoint(): number {
+    return this.#checkpointCutCount === this.#parts.changes.cutCount ? this.#checkpoint : -1
   }
 
   get bounds(): StoredBounds {
@@ -60,10 +61,10 @@ export class LogCompaction {
     await this.#log.checkpoints.makeRecoveryPointDurable(offset)
   }
 
-  noteCleaned(offset: number): void {
-    const isNews = offset !== this.cleanedOffset
-    this.#cleanedOffset = offset
-    this.#cleanedCutCount = this.#parts.changes.cutCount
+  noteCheckpoint(offset: number): void {
+    const isNews = offset !== this.cleanerCheckpoint
+    this.#checkpoint = offset
+    this.#checkpointCutCount = this.#parts.changes.cutCount
     if (isNews) this.#log.owner.onChange?.()
   }
 

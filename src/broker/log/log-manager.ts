@@ -4,6 +4,7 @@ import { type Disk, DiskError } from '../../env/env.ts'
 import { endOfTurn, within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { LogCleaner } from './cleaner/log-cleaner.ts'
+import { expiryTimeOf } from './deletion/retention.ts'
 import { Ballast } from './directories/ballast.ts'
 import { withBallast } from './directories/ballast-disk.ts'
 import { cordonedProblem } from './directories/cordoned-directories.ts'
@@ -317,7 +318,7 @@ export class LogManager {
       if (!this.#owned.has(log) || this.#inRetention.has(log)) return
       this.#inRetention.add(log)
       const freed = await log
-        .applyRetention(clock.now())
+        .applyRetention(expiryTimeOf(log, clock))
         .finally(() => this.#inRetention.delete(log))
       bytes += freed
     }

@@ -6,6 +6,18 @@ import type { LogHints } from './recovery/recovery-options.ts'
 
 export type FlushPolicy = 'sync' | 'os'
 
+/** Only a leader decides what is deleted, and its followers repeat that. */
+export interface Deletions {
+  /** The time by which records expire: that of the leader's clock, or -Infinity if none may. */
+  readonly leaderTimeMs: number
+  /** The time on which most nodes agree. */
+  readonly majorityTimeMs: number
+  /** On any replica but the leader, the offset below which a leader is known to have deleted. */
+  readonly leaderStartOffset: number | undefined
+  /** True if other replicas must repeat what this one deletes now, also if they lead by then. */
+  readonly isBinding: boolean
+}
+
 /** What a log needs from the code that is responsible for the partition. */
 export interface OwnerOf<Log> {
   readonly config: () => TopicConfig
@@ -34,6 +46,8 @@ export interface OwnerOf<Log> {
    * replica. Default: infinity, as for a partition with one replica.
    */
   readonly cleanedByAll?: () => number
+  /** How the partition's leader deletes. The default is a leader that trusts its own clock. */
+  readonly deletions?: Deletions | undefined
   /**
    * Called when the log is about to move to another directory. Until `done` resolves, it refuses
    * appends and must not be truncated.

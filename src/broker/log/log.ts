@@ -457,7 +457,7 @@ export class Log {
     this.#parts.epochs.takeOver(source.#parts.epochs)
     this.#producers.takeOver(source.#producers)
     this.#parts.bounds.current = source.#parts.bounds.current
-    this.epochIds.deleted = source.epochIds.deleted
+    this.epochIds.takeOver(source.epochIds)
     this.#parts.files.areOutdated = true
   }
 

@@ -88,6 +88,9 @@ function nodeFamilies(broker: MeasuredBroker): readonly Family[] {
     gauge('ottla_differing_settings', 'Cluster-wide keys in which the nodes in service differ.', [
       { value: context.settingsWatch?.differences.length ?? 0 },
     ]),
+    gauge('ottla_wrong_clocks', 'Nodes whose clocks are over a minute from that of the majority.', [
+      { value: context.settingsWatch?.wrongClocks.length ?? 0 },
+    ]),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [
       { value: connectionCount },
     ]),

@@ -6,6 +6,8 @@ import type { Peers } from './peers.ts'
 export interface DescribedNode extends NodeSettings {
   /** The end of the metadata that the node has applied, or infinity if it does not say. */
   readonly metadataOffset: number
+  /** The time on the node's wall clock, if it says. */
+  readonly wallMs?: number | undefined
   /** The listeners of the brokers that are in service, as far as the node says. */
   readonly listeners: readonly (Endpoint & { readonly nodeId: number; readonly name: string })[]
 }
@@ -44,9 +46,9 @@ type Wire = controlWire.control.DescribeNodeResponse.$Shape
 
 export function nodeToWire(node: DescribedNode): Wire {
   const listOf = (map: NodeSettings['values']) => [...map].map(([name, value]) => ({ name, value }))
-  const { isBroker, metadataOffset } = node
+  const { isBroker, metadataOffset, wallMs = null } = node
   const [values, given] = [listOf(node.values), listOf(node.given)]
-  return { isBroker, metadataOffset, values, given, listeners: [...node.listeners] }
+  return { isBroker, metadataOffset, wallMs, values, given, listeners: [...node.listeners] }
 }
 
 function fromWire(nodeId: number, wire: Wire): DescribedNode {
@@ -58,6 +60,7 @@ function fromWire(nodeId: number, wire: Wire): DescribedNode {
     values: mapOf(wire.values),
     given: mapOf(wire.given),
     metadataOffset: toNumber(wire.metadataOffset ?? 0),
+    wallMs: wire.wallMs ?? undefined,
     listeners: (wire.listeners ?? []).map(({ nodeId, name, host, port }) => {
       return { nodeId: nodeId ?? 0, name: name ?? '', host: host ?? '', port: port ?? 0 }
     }),

@@ -35,16 +35,22 @@ import { isFlexible, type PeerApiName, peerCodecs } from './peer-apis.ts'
 export interface Peer extends ControlPeer {
   readonly endpoint: Endpoint
   /**
-   * Sends a request. When `timeoutMs` has passed, the connection closes and all requests in flight
-   * fail, since responses come in order. `records` and `bytes` of the response are views of the
-   * received frame.
+   * Sends a request. When no byte has arrived for `timeoutMs`, the connection closes and all requests
+   * in flight fail, since responses come in order. `records` and `bytes` of the response are views
+   * of the received frame.
    */
   request<Name extends PeerApiName>(
     name: Name,
     apiVersion: number,
     request: RequestDrafts[Name],
     timeoutMs: number,
+    onBytes?: OnBytes,
   ): Promise<Responses[Name]>
+  control(
+    request: ControlRequestBody,
+    timeoutMs: number,
+    onBytes?: OnBytes,
+  ): Promise<ControlResponse>
   /**
    * Sends a request that gets no response, behind those in flight. Does nothing if there are none,
    * since nobody would notice that it is lost.
@@ -57,6 +63,9 @@ export interface Peer extends ControlPeer {
   /** Fails all requests, in flight and future. Idempotent. */
   close(): void
 }
+
+/** Called for each part of a large response to this request or one before it, except the last. */
+export type OnBytes = (sizeBytes: number) => void
 
 /** How connections to other nodes are secured. */
 export interface PeerLogin {
@@ -104,12 +113,16 @@ export interface PeerOptions {
 export const NODE_CLIENT_ID = '__node-'
 /** Share of a session's lifetime after which the next request opens a new connection. */
 const SESSION_SHARE = 0.8
+/** A response counts as large from this size on. A refusal is smaller, however it is split. */
+const LARGE_BYTES = 1024
 
 /** A request in flight; settled exactly once. */
 interface Waiting {
   readonly correlationId: number
   readonly chunks: Buffer[]
-  readonly deadline: Timer
+  deadline: Timer | undefined
+  readonly sentMs: number
+  readonly onBytes: OnBytes | undefined
   readonly resolve: (frame: Buffer) => void
   readonly reject: (error: NetworkError) => void
 }
@@ -131,10 +144,14 @@ export class ReconnectingPeer implements Peer {
   #lastCorrelationId = 0
   /** Number of the current connection attempt; results of earlier attempts are discarded. */
   #attempt = 0
+  /** When the last byte arrived, by `#awakeClock`. */
+  #heardMs = Number.NEGATIVE_INFINITY
+  readonly #awakeClock: Clock
 
   constructor(options: PeerOptions) {
     this.endpoint = options.endpoint
     this.#options = options
+    this.#awakeClock = options.awakeClock ?? options.clock
   }
 
   async request<Name extends PeerApiName>(
@@ -142,10 +159,11 @@ export class ReconnectingPeer implements Peer {
     apiVersion: number,
     request: RequestDrafts[Name],
     timeoutMs: number,
+    onBytes?: OnBytes,
   ): Promise<Responses[Name]> {
     const correlationId = this.#nextCorrelationId()
     const chunks = this.#frame(name, apiVersion, request, correlationId)
-    const frame = await this.#exchange(correlationId, chunks, timeoutMs)
+    const frame = await this.#exchange(correlationId, chunks, timeoutMs, onBytes)
     return this.#decoded(() => decode(name, apiVersion, frame))
   }
 
@@ -161,10 +179,14 @@ export class ReconnectingPeer implements Peer {
     else this.#send(this.#connection, chunks)
   }
 
-  async control(request: ControlRequestBody, timeoutMs: number): Promise<ControlResponse> {
+  async control(
+    request: ControlRequestBody,
+    timeoutMs: number,
+    onBytes?: OnBytes,
+  ): Promise<ControlResponse> {
     const { clusterId, nodeId } = this.#options
     const message = encodeControlRequest(request, clusterId, nodeId)
-    const response = await this.request('OttlaControl', 0, { message }, timeoutMs)
+    const response = await this.request('OttlaControl', 0, { message }, timeoutMs, onBytes)
     const reply = this.#decoded(() => decodeControlResponse(response.message))
     const isRefused = reply.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
     if (isRefused && !this.#isRefused) {
@@ -173,6 +195,16 @@ export class ReconnectingPeer implements Peer {
     }
     this.#isRefused = isRefused
     return reply
+  }
+
+  /** How long a request has been waiting without a byte from the other node; 0 without one. */
+  get silentMs(): number {
+    const [first] = this.#waiting
+    return first === undefined ? 0 : this.#silentMsOf(first)
+  }
+
+  #silentMsOf({ sentMs }: Waiting): number {
+    return this.#awakeClock.monotonicMs() - Math.max(sentMs, this.#heardMs)
   }
 
   /** Fails all requests in flight. The next request opens a new connection. */
@@ -187,23 +219,54 @@ export class ReconnectingPeer implements Peer {
     this.#options.closed()
   }
 
-  #exchange(correlationId: number, chunks: Buffer[], timeoutMs: number): Promise<Buffer> {
+  #exchange(
+    correlationId: number,
+    chunks: Buffer[],
+    timeoutMs: number,
+    onBytes: OnBytes | undefined,
+  ): Promise<Buffer> {
     if (this.#closed) return Promise.reject(this.#error('ECANCELED', 'the peer is closed'))
     if (this.#waiting.length >= this.#options.maxInFlight) {
       return Promise.reject(this.#error('EBUSY', 'too many requests in flight'))
     }
     return new Promise((resolve, reject) => {
-      const { clock, awakeClock = clock } = this.#options
-      const deadline = awakeClock.after(timeoutMs, () => {
-        this.#drop(this.#error('ETIMEDOUT', `no answer within ${timeoutMs} ms`))
-      })
-      this.#waiting.push({ correlationId, chunks, deadline, resolve, reject })
-      const isStale = clock.monotonicMs() > this.#freshUntilMs
+      const sentMs = this.#awakeClock.monotonicMs()
+      const waiting = {
+        correlationId,
+        chunks,
+        deadline: undefined,
+        sentMs,
+        onBytes,
+        resolve,
+        reject,
+      }
+      this.#waiting.push(waiting)
+      const isStale = this.#options.clock.monotonicMs() > this.#freshUntilMs
       if (isStale && this.#waiting.length === 1) this.#forgetConnection()
-      if (this.#connecting) return
-      if (this.#connection === undefined) this.#connect()
-      else this.#send(this.#connection, chunks)
+      if (!this.#connecting) {
+        if (this.#connection === undefined) this.#connect()
+        else this.#send(this.#connection, chunks)
+      }
+      this.#watch(waiting, timeoutMs, timeoutMs)
     })
+  }
+
+  /** Gives up once nothing has arrived for `timeoutMs`, unless a large request is still leaving. */
+  #watch(waiting: Waiting, timeoutMs: number, delayMs: number): void {
+    const sent = this.#connection?.sendProgress ?? -1
+    waiting.deadline = this.#awakeClock.after(delayMs, () => {
+      const sentNow = this.#connection?.sendProgress ?? -1
+      const leftMs =
+        sentNow !== -1 && sentNow !== sent ? timeoutMs : timeoutMs - this.#silentMsOf(waiting)
+      if (leftMs >= 1) this.#watch(waiting, timeoutMs, Math.ceil(leftMs))
+      else this.#drop(this.#error('ETIMEDOUT', `no answer within ${timeoutMs} ms`))
+    })
+  }
+
+  #arriving(sizeBytes: number): void {
+    this.#heardMs = this.#awakeClock.monotonicMs()
+    if ((this.#connection?.partialBytes ?? 0) < LARGE_BYTES) return
+    for (const { onBytes } of this.#waiting) onBytes?.(sizeBytes)
   }
 
   #send(connection: FramedConnection, chunks: Buffer[]): void {
@@ -248,6 +311,7 @@ export class ReconnectingPeer implements Peer {
     }
     const connection = new FramedConnection(socket, maxFrameBytes, {
       arrived: (frame) => this.#arrived(frame),
+      arriving: (sizeBytes) => this.#arriving(sizeBytes),
       ended: (reason) => {
         if (attempt === this.#attempt) this.#drop(this.#error('ECONNRESET', reason))
       },
@@ -291,6 +355,7 @@ export class ReconnectingPeer implements Peer {
   }
 
   #arrived(frame: Buffer): void {
+    this.#heardMs = this.#awakeClock.monotonicMs()
     const loginResponse = this.#loginResponse
     if (loginResponse !== undefined) {
       this.#loginResponse = undefined
@@ -308,7 +373,7 @@ export class ReconnectingPeer implements Peer {
       traffic.responses++
       traffic.receivedBytes += frame.length
     }
-    next.deadline.cancel()
+    next.deadline?.cancel()
     next.resolve(frame)
   }
 
@@ -323,7 +388,7 @@ export class ReconnectingPeer implements Peer {
       logger.debug({ ...endpoint, requests, reason: error.message }, 'requests to a node failed')
     }
     for (const { deadline, reject } of waiting) {
-      deadline.cancel()
+      deadline?.cancel()
       reject(error)
     }
   }

@@ -52,10 +52,12 @@ export class Peers {
     return peer
   }
 
-  /** Fails all requests in flight to this address. */
-  interrupt({ host, port }: Endpoint): void {
+  /** Fails the requests to this address, or to any, that have got no byte for `silentMs`. */
+  interrupt(to: Endpoint | undefined, silentMs = 0): void {
     for (const peer of this.#open) {
-      if (peer.endpoint.host === host && peer.endpoint.port === port) peer.interrupt()
+      const { host, port } = to ?? peer.endpoint
+      const isThere = peer.endpoint.host === host && peer.endpoint.port === port
+      if (isThere && peer.silentMs >= silentMs) peer.interrupt()
     }
   }
 

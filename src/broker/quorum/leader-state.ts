@@ -79,10 +79,12 @@ export class LeaderState {
 
   /**
    * Records a sign of life of a replica whose position is unknown, because its log diverges or it
-   * is loading a snapshot.
+   * is still receiving a response or a snapshot.
    */
-  heard(key: ReplicaKey, nowMs: number): void {
-    this.#replica(key).heardAtMs = nowMs
+  heard(key: ReplicaKey, nowMs: number, followedAtMs = 0): void {
+    const progress = this.#replica(key)
+    progress.heardAtMs = nowMs
+    if (followedAtMs <= nowMs) progress.followedAtMs = Math.max(progress.followedAtMs, followedAtMs)
   }
 
   /**

@@ -5,7 +5,8 @@ import { type Env, NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { isRetriable } from '../log/disk-errors.ts'
 import type { AdaptiveTimeouts } from './adaptive-timeouts.ts'
-import { fetchWaitMs, MAX_FETCH_BYTES } from './inbound-requests.ts'
+import type { CatchUpProgress } from './catch-up-progress.ts'
+import { fetchWaitMs } from './inbound-requests.ts'
 import type { LastLeader } from './last-leader.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
 import { CANDIDATE_OF_OTHER_HISTORY } from './other-history.ts'
@@ -30,6 +31,7 @@ export interface OutboundRequestsOptions {
   readonly storage: MetadataStorage
   readonly lastLeader: LastLeader | undefined
   readonly timeouts: AdaptiveTimeouts | undefined
+  readonly progress: CatchUpProgress
   readonly raft: () => Raft
   /** Carries out the actions that `Raft` returns for a response. */
   readonly run: (actions: readonly RaftAction[]) => void
@@ -49,16 +51,21 @@ export class OutboundRequests {
   }
 
   send(to: Destination, request: RaftRequest): void {
-    const { env, config, transport, timeouts, raft, run } = this.#options
+    const { env, config, transport, timeouts, progress, raft, run } = this.#options
     const isFetch = request.type === 'fetch'
-    const limits = { maxBytes: MAX_FETCH_BYTES, maxWaitMs: fetchWaitMs(config) }
+    const maxBytes = config.get('controller.quorum.fetch.max.bytes')
+    const limits = { maxBytes, maxWaitMs: fetchWaitMs(config) }
     const waitMs = isFetch ? limits.maxWaitMs : this.#options.storage.persistMs
     const timeoutMs = config.get('controller.quorum.request.timeout.ms') + waitMs
     const lane = isFetch ? 'fetch' : 'urgent'
     const body = requestToWire(request, limits)
     timeouts?.requesting(body)
+    const onBytes = (sizeBytes: number) => {
+      progress.received(sizeBytes)
+      run(raft().receiving(request, env.clock.monotonicMs()))
+    }
     const exchange = transport
-      .send(to.endpoint, lane, body, timeoutMs)
+      .send(to.endpoint, lane, body, timeoutMs, isFetch ? onBytes : undefined)
       .then((message) => {
         this.#checkOrigin(message, to)
         if (request.epoch === raft().epoch) this.#options.lastLeader?.received(to.id, message)
@@ -66,7 +73,11 @@ export class OutboundRequests {
         return responseFromWire(request, message)
       })
       .then(
-        (response) => run(raft().response(to.id, request, response, env.clock.monotonicMs())),
+        (response) => {
+          run(raft().response(to.id, request, response, env.clock.monotonicMs()))
+          const hasBounds = isFetch && response.type === 'fetch' && response.highWatermark >= 0
+          if (hasBounds) progress.fetched(raft().log.endOffset, response.highWatermark)
+        },
         (error: unknown) => {
           env.logger.debug({ ...to.endpoint, type: request.type, err: error }, 'no answer')
           const nobodyListens = error instanceof NetworkError && error.code === 'ECONNREFUSED'

@@ -13,6 +13,7 @@ import { isRetriable } from '../log/disk-errors.ts'
 import type { Log } from '../log/log.ts'
 import { refuseAppend } from '../log/writing/append-result.ts'
 import { AppliedWaits } from './applied-waits.ts'
+import { CatchUpProgress } from './catch-up-progress.ts'
 import { controlBatch } from './control-records.ts'
 import { fetchWaitMs, InboundRequests } from './inbound-requests.ts'
 import {
@@ -52,6 +53,7 @@ const APPEND_RETRY_MS = 200
  */
 export class RaftDriver implements MetadataLog {
   readonly activity: QuorumActivity
+  readonly progress: CatchUpProgress
   storedEndOffset = 0
   /** True once this node has had all that the quorum had committed. */
   hasCaughtUp = false
@@ -93,11 +95,13 @@ export class RaftDriver implements MetadataLog {
     })
     this.#snapshots = new SnapshotSchedule(config, env.logger, this.#storage)
     this.activity = new QuorumActivity(env.clock)
+    this.progress = new CatchUpProgress(env.clock, env.logger)
     this.#transport = new RaftTransport(options.peers, this.activity.traffic)
     this.#discovery = new QuorumDiscovery(this.#transport, () => this.#requestTimeoutMs)
     this.#inbound = new InboundRequests(env.clock, this.#storage, () => this.raft, options)
     this.#outbound = new OutboundRequests({
       ...{ env, config, lastLeader, timeouts, transport: this.#transport, storage: this.#storage },
+      progress: this.progress,
       raft: () => this.raft,
       run: (actions) => this.#run(actions),
       isStopped: () => this.#stopped,
@@ -490,7 +494,10 @@ export class RaftDriver implements MetadataLog {
       pending: this.#pending,
       listener: this.#reader,
       diskRetryMs: APPEND_RETRY_MS,
-      send: (to, request) => this.#transport.send(to, 'fetch', request, this.#requestTimeoutMs),
+      partBytes: this.#options.config.get('controller.quorum.fetch.snapshot.max.bytes'),
+      progress: this.progress,
+      send: (to, request, onBytes) =>
+        this.#transport.send(to, 'fetch', request, this.#requestTimeoutMs, onBytes),
       isStopped: () => this.#stopped,
       failed: (error) => this.#fail(error),
     })

@@ -63,7 +63,18 @@ export interface FetchRequest {
   readonly followedAtMs?: number | undefined
 }
 
-export type RaftRequest = VoteRequest | BeginEpochRequest | EndEpochRequest | FetchRequest
+/** Stands in for the fetches of a voter while a large response is arriving there. */
+export interface ReceivingRequest extends Pick<FetchRequest, 'replica' | 'epoch'> {
+  readonly type: 'receiving'
+  readonly followedAtMs: number
+}
+
+export type RaftRequest =
+  | VoteRequest
+  | BeginEpochRequest
+  | EndEpochRequest
+  | FetchRequest
+  | ReceivingRequest
 
 export interface VoteResponse {
   readonly type: 'vote'

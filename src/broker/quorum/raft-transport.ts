@@ -1,5 +1,5 @@
 import type { ControlRequestBody, ControlResponse } from '#protocol'
-import type { Peer, PeerTraffic } from '../peer/peer.ts'
+import type { OnBytes, Peer, PeerTraffic } from '../peer/peer.ts'
 import type { Peers } from '../peer/peers.ts'
 import type { NodeEndpoint } from './voter-set.ts'
 
@@ -29,6 +29,7 @@ export class RaftTransport {
     lane: Lane,
     request: ControlRequestBody,
     timeoutMs: number,
+    onBytes?: OnBytes,
   ): Promise<ControlResponse> {
     const name = `${lane} ${host}:${port}`
     const peer = this.#open.get(name) ?? this.#peers.to({ host, port }, this.#traffic)
@@ -41,7 +42,7 @@ export class RaftTransport {
         break
       }
     }
-    return peer.control(request, timeoutMs)
+    return peer.control(request, timeoutMs, onBytes)
   }
 
   close(): void {

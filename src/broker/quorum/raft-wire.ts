@@ -76,6 +76,10 @@ export function requestToWire(request: RaftRequest, limits: FetchLimits): Contro
           ...limits,
         },
       }
+    case 'receiving': {
+      const { replica, epoch: currentLeaderEpoch, followedAtMs } = request
+      return { quorumReceiving: { replica: keyToWire(replica), currentLeaderEpoch, followedAtMs } }
+    }
   }
 }
 
@@ -140,6 +144,11 @@ export function requestFromWire(
       const maxBytes = natural(fetch.maxBytes)
       return { request, limits: { maxBytes, maxWaitMs: natural(fetch.maxWaitMs) } }
     }
+    case 'quorumReceiving': {
+      const { replica, currentLeaderEpoch, followedAtMs } = message.quorumReceiving
+      const sender = { replica: keyFromWire(replica), epoch: natural(currentLeaderEpoch) }
+      return { request: { type: 'receiving', followedAtMs: followedAtMs ?? 0, ...sender }, limits }
+    }
     default:
       return undefined
   }
@@ -191,10 +200,10 @@ export function responseFromWire(request: RaftRequest, message: ControlResponse)
   if (type === 'endEpoch' && message.endQuorumEpoch) {
     return { type, ...headOf(message.endQuorumEpoch) }
   }
-  if (type === 'fetch' && message.quorumFetch) {
+  if ((type === 'fetch' || type === 'receiving') && message.quorumFetch) {
     const { highWatermark, divergingEpoch, snapshotId, records, sentAtMs } = message.quorumFetch
     return {
-      type,
+      type: 'fetch',
       ...headOf(message.quorumFetch),
       highWatermark: toNumber(highWatermark ?? 0),
       diverging: offsetFromWire(divergingEpoch),

@@ -15,6 +15,7 @@ import type {
   LeaderHint,
   RaftRequest,
   RaftResponse,
+  ReceivingRequest,
   VoteRequest,
   VoteResponse,
 } from './raft-messages.ts'
@@ -86,6 +87,8 @@ const MAX_EPOCHS_AHEAD = 1_000
 const SYNC_TIMEOUTS = 3
 /** The pause between two rounds of pre-votes while a majority waits for one more voter. */
 const ASK_AGAIN_MS = 200
+/** How often in a fetch timeout a voter says that a large response is still arriving. */
+const SIGNS_PER_TIMEOUT = 8
 
 /**
  * One replica of the metadata log, as a pure state machine (KIP-595, KIP-853, KIP-996): events in,
@@ -99,7 +102,7 @@ const ASK_AGAIN_MS = 200
  *   becomes prospective.
  * - A leader appends, and commits what a majority has stored. It resigns after 1.5 fetch timeouts
  *   without a majority, or 3 during a commit.
- * - A follower fetches from the leader. After a fetch timeout without a response it becomes
+ * - A follower fetches from the leader. After a fetch timeout without a byte from it, it becomes
  *   prospective, or unattached if it is an observer.
  * - A resigned node has led this epoch and must not do so again. After an election timeout it
  *   becomes prospective in the next epoch.
@@ -150,6 +153,8 @@ export class Raft {
   #leaderHeardAtMs: number | undefined
   /** When the leader sent its last response, by its own clock; 0 if unknown. */
   #leaderSentAtMs = 0
+  /** When this node last sent a fetch, or said that it is receiving. */
+  #toldAtMs = 0
   /** High watermark last reported by the leader of this epoch; -1 before that. */
   #leaderHighWatermark = -1
   /**
@@ -359,6 +364,8 @@ export class Raft {
         return this.#handleEndEpoch(request, nowMs)
       case 'fetch':
         return this.#handleFetch(request, token, nowMs)
+      case 'receiving':
+        return this.#handleReceiving(request, nowMs)
     }
   }
 
@@ -377,6 +384,8 @@ export class Raft {
         this.#countVote(from, request, response, nowMs)
       } else if (request.type === 'fetch' && response.type === 'fetch' && isMyFetch) {
         this.#fetched(request, response, nowMs)
+      } else if (request.type === 'receiving' && response.type === 'fetch') {
+        this.#confirmed(response, nowMs)
       }
     }
     if (isMyFetch && nowMs >= this.#nextSendMs) this.#fetchOrProbe(nowMs)
@@ -403,10 +412,31 @@ export class Raft {
     return this.#take()
   }
 
-  /** Called when part of a snapshot has arrived, which shows that the leader is alive. */
-  snapshotProgressed(id: SnapshotId, nowMs: number): void {
-    if (this.#loadingSnapshot !== id) return
+  /**
+   * Called when part of a large response or of a snapshot has arrived, which shows that the leader
+   * is alive. A voter tells it so, since its next fetch may be seconds away.
+   */
+  receiving(what: RaftRequest | SnapshotId, nowMs: number): RaftAction[] {
+    if (this.#stopped || (what !== this.#fetching && what !== this.#loadingSnapshot)) return []
+    const to = this.#leaderDestination
+    if (this.#role !== 'follower' || to === undefined) {
+      // A probe has found the leader.
+      this.#deadlineMs = Math.max(this.#deadlineMs, nowMs + this.timeoutMs / 4)
+      return []
+    }
     this.#heardLeader(nowMs)
+    if (!this.isVoter || nowMs < this.#toldAtMs + this.timeoutMs / SIGNS_PER_TIMEOUT) return []
+    this.#toldAtMs = nowMs
+    const sender = { replica: this.self, epoch: this.#epoch, followedAtMs: this.#leaderSentAtMs }
+    return [{ type: 'send', to, request: { type: 'receiving', ...sender } }]
+  }
+
+  /** Takes the leader's answer to `receiving`, on which its lease rests as on a fetch. */
+  #confirmed({ error, sentAtMs = 0 }: FetchResponse, nowMs: number): void {
+    if (error !== ErrorCode.NONE || !this.isInTouch) return
+    this.#leaderHeardAtMs = nowMs
+    this.#deadlineMs = Math.max(this.#deadlineMs, nowMs + this.timeoutMs)
+    this.#leaderSentAtMs = Math.max(this.#leaderSentAtMs, sentAtMs)
   }
 
   /**
@@ -826,6 +856,15 @@ export class Raft {
     return undefined
   }
 
+  #handleReceiving(
+    { replica, epoch, followedAtMs }: ReceivingRequest,
+    nowMs: number,
+  ): FetchResponse {
+    const leader = epoch === this.#epoch ? this.#leader : undefined
+    leader?.heard(replica, nowMs, followedAtMs)
+    return this.emptyFetch(leader ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
   emptyFetch(error: ErrorCode): FetchResponse {
     // The high watermark is unknown until this leader has committed a record of its own epoch.
     const highWatermark = this.isActive ? this.#highWatermark : -1
@@ -968,6 +1007,7 @@ export class Raft {
       followedAtMs: this.#leaderSentAtMs,
     }
     this.#fetching = request
+    this.#toldAtMs = nowMs
     // No leader announces itself to an observer, so it must not wait long for a node that hangs.
     if (this.#role === 'unattached' && !this.isVoter) this.#deadlineMs = nowMs + this.timeoutMs / 4
     this.#actions.push({ type: 'send', to, request })
@@ -1012,7 +1052,7 @@ export class Raft {
     this.#heardLeader(nowMs)
     // A probe that finds the leader is sent again at once. Only one answer may cut the log.
     if (this.#fetching !== undefined && (response.diverging ?? response.snapshot)) return
-    this.#leaderSentAtMs = response.sentAtMs ?? 0
+    this.#leaderSentAtMs = Math.max(this.#leaderSentAtMs, response.sentAtMs ?? 0)
     this.#leaderHighWatermark = response.highWatermark
     this.#nextSendMs = nowMs
     if (response.diverging !== undefined) {

@@ -2,6 +2,8 @@ import type { ControlRequestBody, ControlResponse } from '#protocol'
 import { DiskError, type Env } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { isRetriable } from '../log/disk-errors.ts'
+import type { OnBytes } from '../peer/peer.ts'
+import type { CatchUpProgress } from './catch-up-progress.ts'
 import type { SnapshotId } from './log-shape.ts'
 import type { MetadataListener } from './metadata-log.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
@@ -24,7 +26,13 @@ export interface SnapshotLoaderOptions {
   readonly listener: MetadataListener
   /** Delay before `Raft` learns that there was no disk space for a snapshot. */
   readonly diskRetryMs: number
-  readonly send: (to: NodeEndpoint, request: ControlRequestBody) => Promise<ControlResponse>
+  readonly partBytes: number
+  readonly progress: CatchUpProgress
+  readonly send: (
+    to: NodeEndpoint,
+    request: ControlRequestBody,
+    onBytes: OnBytes,
+  ) => Promise<ControlResponse>
   readonly isStopped: () => boolean
   /** Called if the metadata log cannot be used any more. */
   readonly failed: (error: unknown) => void
@@ -40,15 +48,24 @@ export class SnapshotLoader {
 
   /** Fetches and installs a snapshot. Never rejects: `Raft` learns of a failure, and retries. */
   async load(id: SnapshotId, from: Destination): Promise<void> {
-    const { env, raft, actions, send, isStopped } = this.#options
+    const { env, raft, actions, partBytes, progress, send, isStopped } = this.#options
     const { logger, clock } = env
+    const onBytes = (sizeBytes: number) => {
+      progress.received(sizeBytes)
+      actions.add(raft.receiving(id, clock.monotonicMs()))
+      actions.work()
+    }
     try {
       const bytes = await fetchSnapshot({
         id,
         replica: raft.self,
         epoch: raft.epoch,
-        send: (request) => send(from.endpoint, request),
-        progressed: () => raft.snapshotProgressed(id, clock.monotonicMs()),
+        partBytes,
+        send: (request) => send(from.endpoint, request, onBytes),
+        progressed: (position, sizeBytes) => {
+          progress.loaded(position, sizeBytes)
+          onBytes(0)
+        },
       })
       if (isStopped() || actions.isBusy || !raft.snapshotArrived(id)) {
         raft.snapshotFailed(id, clock.monotonicMs())

@@ -9,14 +9,13 @@ import {
   ProtocolError,
   requireAccepted,
 } from '#protocol'
+import { MAX_FETCH_BYTES } from './inbound-requests.ts'
 import type { SnapshotId } from './log-shape.ts'
 import type { Raft } from './raft.ts'
 import { keyFromWire, keyToWire, leaderToWire, natural, offsetFromWire } from './raft-wire.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'
 import type { ReplicaKey } from './voter-set.ts'
 
-/** The size of a part of a snapshot, small enough to arrive well within the request timeout. */
-const PART_BYTES = 1 << 20
 /** Limit on the size of a snapshot, which is loaded into memory as a whole. */
 const MAX_SNAPSHOT_BYTES = 1 << 30
 
@@ -25,13 +24,14 @@ export interface SnapshotTransfer {
   readonly replica: ReplicaKey
   readonly epoch: number
   readonly send: (request: ControlRequestBody) => Promise<ControlResponse>
-  /** Called when a part has arrived, which shows that the leader is alive. */
-  readonly progressed: () => void
+  readonly partBytes: number
+  /** Called when a part has arrived, with the end of it and the size of the snapshot. */
+  readonly progressed: (position: number, sizeBytes: number) => void
 }
 
 /** Loads a snapshot from the leader, part by part. Rejects if that fails. */
 export async function fetchSnapshot(transfer: SnapshotTransfer): Promise<Buffer> {
-  const { id, replica, epoch, send, progressed } = transfer
+  const { id, replica, epoch, send, partBytes, progressed } = transfer
   const parts: Buffer[] = []
   let position = 0
   for (;;) {
@@ -41,7 +41,7 @@ export async function fetchSnapshot(transfer: SnapshotTransfer): Promise<Buffer>
         currentLeaderEpoch: epoch,
         snapshotId: id,
         position,
-        maxBytes: PART_BYTES,
+        maxBytes: partBytes,
       },
     })
     requireAccepted(response)
@@ -56,7 +56,7 @@ export async function fetchSnapshot(transfer: SnapshotTransfer): Promise<Buffer>
     }
     parts.push(bytes)
     position += bytes.length
-    progressed()
+    progressed(position, sizeBytes)
     if (position === sizeBytes) return Buffer.concat(parts)
   }
 }
@@ -72,7 +72,7 @@ export function serveSnapshot(
   const replica = keyFromWire(request.replica)
   const id = offsetFromWire(request.snapshotId)
   const position = natural(request.position)
-  const maxBytes = Math.min(natural(request.maxBytes), PART_BYTES)
+  const maxBytes = Math.min(natural(request.maxBytes), MAX_FETCH_BYTES)
   const leader = leaderToWire(raft.leader)
   const refusal = (errorCode: ErrorCode) => ({ fetchSnapshot: { errorCode, leader } })
   if (epoch < raft.epoch) return refusal(ErrorCode.FENCED_LEADER_EPOCH)

@@ -180,6 +180,7 @@ function contradicts(request: RaftRequest, { self, log, voters, ...last }: Store
   // A voter that was removed may be about to resign, or may not know of its removal.
   if ('leaderId' in request)
     return request.epoch !== last.epoch || request.leaderId !== last.leaderId
+  if (request.type === 'receiving') return false
   if (request.type === 'fetch' && request.endpoint === undefined) return false
   const [sender, endOffset] =
     request.type === 'vote'
@@ -192,7 +193,7 @@ function contradicts(request: RaftRequest, { self, log, voters, ...last }: Store
 
 /** Reports whether the sender has metadata, and takes this node for a voter. */
 function isFromMember(request: RaftRequest, nodeId: number): boolean {
-  if (request.type === 'endEpoch') return false
+  if (request.type === 'endEpoch' || request.type === 'receiving') return false
   if (request.type === 'fetch') return request.offset > 0
   return request.voter.id === nodeId && (request.type === 'beginEpoch' || request.endOffset > 0)
 }

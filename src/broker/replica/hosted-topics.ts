@@ -24,7 +24,7 @@ import { handOverUnopened } from './leader/unopened-leader.ts'
 import { askForUnusedEpoch, hasUsedEpoch } from './leader/used-epoch.ts'
 import { Partition } from './partition.ts'
 import { PartitionEvents } from './partition-events.ts'
-import type { Replication } from './replication.ts'
+import type { NodeClocks, Replication } from './replication.ts'
 import { RoleChanges } from './role-changes.ts'
 
 /**
@@ -42,6 +42,7 @@ const FETCHES_PER_SESSION = FETCH_PAUSES + 1
 
 export interface ReplicaManagerOptions {
   readonly clock: Clock
+  readonly clocks?: NodeClocks | undefined
   readonly random: Random
   readonly logger: Logger
   readonly config: BrokerConfig
@@ -137,6 +138,7 @@ export class HostedTopics {
     this.#replication = {
       brokerId,
       clock,
+      clocks: options.clocks,
       logger,
       events,
       lagTimeMaxMs: () => config.get('replica.lag.time.max.ms'),
@@ -146,6 +148,7 @@ export class HostedTopics {
         if (broker === undefined || (broker.lacksRoom && !isNeeded)) return undefined
         return broker.fenced || broker.inControlledShutdown ? undefined : broker.brokerEpoch
       },
+      isShuttingDown: () => this.#registered(brokerId)?.inControlledShutdown ?? false,
       isrChanges: new IsrChanges({ clock, logger, alterations, brokerEpoch }),
       isInTouch: options.isInTouch,
       hasYielded: options.hasYielded,
@@ -418,7 +421,7 @@ export class HostedTopics {
     })
     if (index < topic.countAtStart) {
       partition.leaderState.isComplete = false
-      partition.truncation.owedCopy = this.truncated.owedCopy
+      partition.truncation.owe(this.truncated.owedCopy)
     }
     topic.partitions[index] = partition
     partition.remoteLog = this.#remoteLogOf(partition)

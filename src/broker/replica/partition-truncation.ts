@@ -1,11 +1,13 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { assert } from '../../base/assert.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { DiskError } from '../../env/env.ts'
-import { type EpochId, SHARED_END_IN_DOUBT } from '../log/checkpoints/epoch-ids.ts'
+import type { EpochId } from '../log/checkpoints/epoch-ids.ts'
 import { CopyReason, epochBeforeOffset, hasRecordBefore } from '../log/compaction-bounds.ts'
 import type { CopyKind } from '../log/deletion/truncated-records.ts'
 import type { Log } from '../log/log.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
+import { type FollowerPlan, followerPlan, type LeaderAnswer } from './follower/follower-plan.ts'
 import type { Replication } from './replication.ts'
 
 interface Follower {
@@ -45,13 +47,13 @@ interface ReplacedLog {
   readonly branchId: number
 }
 
-/** Truncates or restarts the log of one replica, and takes its high watermark along. */
+/** Carries out `followerPlan` on the log of one replica, and takes its high watermark along. */
 export class PartitionTruncation {
-  /**
-   * The copy that any truncation keeps until the log is in sync again: it is from a history that the
-   * cluster has lost, or has made way for another log as leader.
-   */
-  owedCopy: CopyKind | undefined
+  /** The offset below which this follower's leader has deleted the records of this log. */
+  leaderStartOffset = 0
+  /** See `FollowerStanding` for these two. */
+  #owedCopy: CopyKind | undefined
+  #acknowledgedEnd = 0
   #replaced: ReplacedLog[] = []
   readonly #replication: Replication
   readonly #partition: Follower
@@ -61,9 +63,26 @@ export class PartitionTruncation {
     this.#partition = partition
   }
 
-  /** Called when this replica is in the ISR. It then has all that the cluster has. */
-  isInSync(): void {
-    this.owedCopy = undefined
+  /** Called if the log is from a history that the cluster may lack, or makes way as leader. */
+  owe(kind: CopyKind | undefined): void {
+    this.#owedCopy ??= kind
+  }
+
+  /** Called when this leader takes a batch with acks=1. */
+  noteAcknowledged(endOffset: number): void {
+    this.#acknowledgedEnd = Math.max(this.#acknowledgedEnd, endOffset)
+  }
+
+  /** Called for a follower in the ISR. If it has led, a plain election has replaced it. */
+  followInSync(): void {
+    const { brokerId, eligibleEpoch } = this.#replication
+    if (eligibleEpoch(brokerId) !== undefined) this.#acknowledgedEnd = 0
+    this.#settleCopies()
+  }
+
+  /** Forgives the owed copy, and removes the former logs that this one now contains. */
+  #settleCopies(): void {
+    this.#owedCopy = undefined
     if (this.#replaced.length === 0) return
     const { log } = this.#partition
     this.#settleReplaced(
@@ -74,14 +93,14 @@ export class PartitionTruncation {
   }
 
   /** Called when this replica leads, and compares its log with no other. */
-  serves(): void {
+  serveAsLeader(): void {
     const { topic, index: partition, log } = this.#partition
     const { requiredOffset } = log.compaction.bounds.current
     if (log.damage.length === 0 && log.compaction.bounds.lead()) {
       const fields = { topic, partition, logEndOffset: log.logEndOffset, requiredOffset }
       this.#replication.logger.error(fields, BRANCHES)
     }
-    this.isInSync()
+    this.#settleCopies()
   }
 
   /** Called when the replica closes. Temporary copies are left to the operator. */
@@ -103,32 +122,6 @@ export class PartitionTruncation {
     }
   }
 
-  /**
-   * Sets the log aside and restarts it at the leader's start, because compaction keeps it from
-   * reaching the leader's state. The copy is removed once the new log has taken its place.
-   */
-  async copyAgain(offset: number, reason: CopyReason): Promise<void> {
-    await this.#mayChange()
-    const { topic, index: partition, log, config, leaderId, leaderEpoch } = this.#partition
-    const { truncated, logger } = this.#replication
-    const lostKind = config['unclean.leader.election.enable'] ? 'unconfirmed' : 'truncated'
-    const kind = reason === CopyReason.BRANCH ? lostKind : undefined
-    const copying = truncated.setAsideWhole(log, kind).then((folder) => {
-      const { logEndOffset } = log
-      const fields = { topic, partition, logEndOffset, leaderId, folder }
-      logger.warn({ ...fields, reason: REASONS.get(reason) }, 'a compacted log is copied again')
-      if (folder === undefined) return
-      if (kind !== undefined) return this.#reportCopy(fields, kind)
-      const lastEpoch = epochBeforeOffset(log, logEndOffset)
-      const { branchId } = log.compaction.bounds.current
-      this.#replaced.push({ folder, endOffset: logEndOffset, lastEpoch, branchId })
-    })
-    await this.#partition.untilDone(copying)
-    await this.#mayChange(leaderEpoch)
-    this.#partition.lowerHighWatermark(Math.min(offset, this.#partition.highWatermark))
-    await this.#restartAt(offset)
-  }
-
   /** Stores the log's `CompactionBounds`. The partition is not fetched meanwhile. */
   async storeBounds(): Promise<void> {
     await this.#mayChange()
@@ -147,98 +140,103 @@ export class PartitionTruncation {
   }
 
   /**
-   * Removes the records from `offset` on, which the leader lacks. Rejects with the log's errors.
+   * Does with the log what the leader's answer asks for. With `history`, a restarted log has its
+   * earlier records in the bucket. Rejects with the log's errors, and if the role changes.
    */
-  async truncateTo(offset: number): Promise<void> {
-    const kind = this.#kindOfCopy(offset)
-    if (kind !== undefined) await this.#setAside(offset, kind)
-    if (this.#partition.changing !== undefined) await this.#mayChange()
-    const { logStartOffset, localLogStartOffset } = this.#partition.log
-    // The producer state at an offset in the bucket is unknown here, so the log restarts empty, and
-    // the leader says where to go on.
-    if (Math.max(offset, logStartOffset) < localLogStartOffset)
-      return this.#restartAt(logStartOffset)
-    if (offset < this.#partition.highWatermark) this.#giveUpCommitted(offset)
-    await this.#change(this.#partition.log.truncateTo(Math.max(offset, logStartOffset)))
-  }
-
-  /**
-   * Restarts the log at `offset`, where the leader's starts. The two have the same history below
-   * `sharedEnd`, which is negative if the leader has deleted what would show that.
-   */
-  async startOver(offset: number, sharedEnd: number): Promise<void> {
-    const { log, isUncompared, config } = this.#partition
-    const isSuspect =
-      sharedEnd === SHARED_END_IN_DOUBT || isUncompared || this.owedCopy !== undefined
-    const isInDoubt = sharedEnd < 0 && isSuspect
-    const firstOther = sharedEnd >= 0 ? sharedEnd : isInDoubt ? 0 : offset
-    const from = Math.min(offset, Math.max(firstOther, log.logStartOffset))
-    let kind = this.#kindOfCopy(isInDoubt ? offset : from)
-    if (isInDoubt && !config['unclean.leader.election.enable']) {
-      kind ??= this.owedCopy ?? 'unconfirmed'
+  async follow(answer: LeaderAnswer, history?: RemoteHistory): Promise<void> {
+    const partition = this.#partition
+    if (partition.changing !== undefined || !partition.isFollower) await this.#mayChange()
+    const plan = this.#planFor(answer)
+    const { action, offset } = plan
+    this.#owedCopy = plan.owedCopy
+    if (action === 'keep') return
+    this.leaderStartOffset = action === 'delete' ? offset : 0
+    if (action === 'delete') {
+      assert(offset <= partition.highWatermark, 'a follower deletes only committed records')
+      return partition.log.advanceLogStart(offset)
     }
-    if (kind !== undefined) await this.#setAside(from, kind)
-    if (this.#partition.changing !== undefined) await this.#mayChange()
-    await this.#restartAt(offset)
-  }
-
-  /** Discards the log and restarts it, empty, at `offset`. Rejects with the errors of the log. */
-  async restartAt(offset: number, history?: RemoteHistory): Promise<void> {
-    const kind = this.#kindOfCopy(offset)
-    if (kind !== undefined) await this.#setAside(offset, kind)
-    if (this.#partition.changing !== undefined) await this.#mayChange()
-    await this.#restartAt(offset, history)
-  }
-
-  async #restartAt(offset: number, history?: RemoteHistory): Promise<void> {
-    const isEmpty = this.#partition.log.logStartOffset === this.#partition.log.logEndOffset
-    if (isEmpty) this.#partition.lowerHighWatermark(Math.min(offset, this.#partition.highWatermark))
-    else if (offset < this.#partition.highWatermark) this.#giveUpCommitted(offset)
-    const { log } = this.#partition
+    const mayLose = partition.config['unclean.leader.election.enable']
+    const isSafe = !plan.isLoss || plan.setAside || mayLose || partition.log.sizeBytes === 0
+    assert(Boolean(isSafe), 'committed records are set aside before they are removed')
+    this.#report(answer, plan)
+    if (plan.setAside !== undefined) await this.#setAside(plan.setAside, answer)
+    if (plan.isLoss) this.#giveUpCommitted(offset)
+    else if (offset < partition.highWatermark) partition.lowerHighWatermark(offset)
+    this.#acknowledgedEnd = action === 'restart' ? 0 : Math.min(this.#acknowledgedEnd, offset)
+    const { log } = partition
     // The bucket's epochs must not inherit the ids of those that were discarded.
     const adoptIds = () => log.epochIds.adopt(history?.part.epochs ?? [], 0)
-    await this.#change(log.restartAt(offset, history).then(adoptIds))
-    this.#partition.followHighWatermark(offset)
+    await partition.untilDone(
+      action === 'restart' ? log.restartAt(offset, history).then(adoptIds) : log.truncateTo(offset),
+    )
+    // Batches are removed whole, so the log may now end before the offset asked for.
+    const { logEndOffset } = partition.log
+    if (logEndOffset < partition.highWatermark) this.#giveUpCommitted(logEndOffset)
+    if (action === 'truncate') return
+    partition.followHighWatermark(offset)
     await log.epochIds.store()
   }
 
-  /** Returns undefined if no producer with acks=all can rely on records from `offset` on. */
-  #kindOfCopy(offset: number): CopyKind | undefined {
-    const { config, isUncompared, highWatermark, log } = this.#partition
-    const isEmpty = log.sizeBytes === 0 || offset >= log.logEndOffset
-    if (isEmpty) return undefined
-    if (config['unclean.leader.election.enable']) {
-      // These records have replaced others, so the whole log is about to be given up.
-      const { requiredOffset } = log.compaction.bounds.current
-      return offset < Math.min(highWatermark, requiredOffset) ? 'unconfirmed' : undefined
+  #planFor(answer: LeaderAnswer): FollowerPlan {
+    const { log, config, highWatermark, leaderEpoch, isUncompared } = this.#partition
+    const { logStartOffset, localLogStartOffset, logEndOffset } = log
+    const own = {
+      epochs: log.epochIds.from(0),
+      hasBatches: log.sizeBytes > 0,
+      isCompacted: config['cleanup.policy'].includes('compact'),
+      requiredOffset: log.compaction.bounds.current.requiredOffset,
+      ...{ logStartOffset, localLogStartOffset, highWatermark, logEndOffset },
     }
-    if (offset < highWatermark) return 'truncated'
-    return this.owedCopy ?? (isUncompared ? 'unconfirmed' : undefined)
-  }
-
-  /** Copies the records from `offset` on. Throws if the replica has another role by then. */
-  async #setAside(offset: number, kind: CopyKind): Promise<void> {
-    await this.#mayChange()
-    const { topic, index: partition, log, leaderId, leaderEpoch } = this.#partition
-    const copying = this.#replication.truncated.setAside(log, offset, kind).then((folder) => {
-      if (folder === undefined) return
-      const fields = { topic, partition, offset, logEndOffset: log.logEndOffset, leaderId, folder }
-      this.#reportCopy(fields, kind)
+    return followerPlan(own, answer, {
+      leaderEpoch,
+      isUncompared,
+      owedCopy: this.#owedCopy,
+      acknowledgedEnd: this.#replication.isShuttingDown() ? 0 : this.#acknowledgedEnd,
+      allowsUncleanElections: config['unclean.leader.election.enable'],
     })
-    await this.#partition.untilDone(copying)
+  }
+
+  #report(answer: LeaderAnswer, { offset }: FollowerPlan): void {
+    const { logger, events } = this.#replication
+    const { topic, index: partition, log, leaderId, leaderEpoch } = this.#partition
+    const fields = { topic, partition, offset, logEndOffset: log.logEndOffset }
+    if (answer.type === 'out of range') {
+      logger.warn(fields, 'log restarted at the start offset of the leader')
+    } else if (answer.type === 'diverges') {
+      const diverging = { epoch: answer.epoch, endOffset: answer.offset }
+      logger.debug({ leaderEpoch, diverging, ...fields }, 'log truncated')
+      events.add('info', this.#partition, { leaderId }, 'logs truncated to match their leader')
+    }
+  }
+
+  /** Makes the copy. Throws if the replica has another role by then. */
+  async #setAside(
+    { from: offset, kind }: NonNullable<FollowerPlan['setAside']>,
+    answer: LeaderAnswer,
+  ): Promise<void> {
+    const { topic, index: partition, log, leaderId, leaderEpoch } = this.#partition
+    const { truncated, logger } = this.#replication
+    const { logEndOffset: endOffset } = log
+    const lasting = kind === 'temporary' ? undefined : kind
+    const copying =
+      answer.type === 'copy again' || lasting === undefined
+        ? truncated.setAsideWhole(log, lasting)
+        : truncated.setAside(log, offset, lasting)
+    const reporting = copying.then((folder) => {
+      const fields = { topic, partition, offset, logEndOffset: endOffset, leaderId, folder }
+      const reason = answer.type === 'copy again' ? REASONS.get(answer.reason) : undefined
+      if (reason) logger.warn({ ...fields, reason }, 'a compacted log is copied again')
+      if (folder === undefined) return
+      if (kind === 'truncated') logger.error(fields, LOST)
+      else if (kind === 'unconfirmed') logger.warn(fields, UNCONFIRMED)
+      else {
+        const lastEpoch = epochBeforeOffset(log, endOffset)
+        const { branchId } = log.compaction.bounds.current
+        this.#replaced.push({ folder, endOffset, lastEpoch, branchId })
+      }
+    })
+    await this.#partition.untilDone(reporting)
     await this.#mayChange(leaderEpoch)
-  }
-
-  #reportCopy(fields: object, kind: CopyKind): void {
-    if (kind === 'truncated') this.#replication.logger.error(fields, LOST)
-    else this.#replication.logger.warn(fields, UNCONFIRMED)
-  }
-
-  async #change(work: Promise<void>): Promise<void> {
-    await this.#partition.untilDone(work)
-    // Batches are removed whole, so the log may now end before the offset asked for.
-    const { logEndOffset } = this.#partition.log
-    if (logEndOffset < this.#partition.highWatermark) this.#giveUpCommitted(logEndOffset)
   }
 
   /** Lowers the high watermark, which only an unclean election or a damaged log makes necessary. */

@@ -152,6 +152,7 @@ export class Partition {
       flushPolicy: this.#flushPolicy,
       areAllInSync: this.#areAllInSync,
       cleanedByAll: () => this.leaderState.cleanedByAll,
+      deletions: this.leaderState,
       keySource: this.#keySource,
       onProgress: () => this.#progressed(),
       onChange: () => this.changes.changed(),
@@ -194,7 +195,7 @@ export class Partition {
 
   /** Called when the ISR, or the set of replicas that the high watermark waits for, changes. */
   inSyncChanged(): void {
-    if (this.isLeader && !this.isComparing) this.truncation.serves()
+    if (this.isLeader && !this.isComparing) this.truncation.serveAsLeader()
     this.leaderState.inSyncChanged()
     this.#progressed()
   }
@@ -206,7 +207,7 @@ export class Partition {
   follow({ leaderId, leaderEpoch, inSyncReplicas, elr, uncomparedReplicas }: PartitionImage): void {
     const { brokerId } = this.#replication
     this.isElectable = inSyncReplicas.includes(brokerId) || elr.includes(brokerId)
-    if (inSyncReplicas.includes(brokerId)) this.truncation.isInSync()
+    if (inSyncReplicas.includes(brokerId)) this.truncation.followInSync()
     this.isUncompared = uncomparedReplicas.includes(brokerId)
     if (this.leaderId === leaderId && this.leaderEpoch === leaderEpoch) return
     this.resign(leaderEpoch)
@@ -314,6 +315,7 @@ export class Partition {
     if (result.errorCode !== ErrorCode.NONE) return result
     if (!result.duplicate) this.#produced(batch, result)
     const endOffset = result.lastOffset + 1
+    if (acks === ACKS_LEADER) this.truncation.noteAcknowledged(endOffset)
     if (acks === ACKS_LEADER && this.durableOffset < endOffset) {
       pending.endOffset = endOffset
       this.#awaitingLeader.add(pending)

@@ -11,10 +11,18 @@ export interface FollowerIdentity {
   readonly brokerEpoch: number
 }
 
+/** The wall clocks of the nodes; see `ClockComparison`. */
+export interface NodeClocks {
+  expiryTimeOf(nodeId: number): number
+  readonly majorityMs: number
+}
+
 /** What partitions with several replicas need from the broker. */
 export interface Replication {
   readonly brokerId: number
   readonly clock: Clock
+  /** Without them, all nodes are taken to have this one's clock. */
+  readonly clocks: NodeClocks | undefined
   readonly logger: Logger
   readonly events: PartitionEvents
   /** Returns the value of `replica.lag.time.max.ms`. */
@@ -26,6 +34,8 @@ export interface Replication {
    * reach `min.insync.replicas`: only committed records can be deleted.
    */
   readonly eligibleEpoch: (brokerId: number, isNeeded?: boolean) => number | undefined
+  /** Reports whether this broker is in a controlled shutdown. */
+  readonly isShuttingDown: () => boolean
   readonly isrChanges: IsrChanges
   /** Reports whether no other broker can have replaced this one as a leader unnoticed. */
   readonly isInTouch: () => boolean

@@ -39,12 +39,25 @@ export async function checkedEndOf(remote: RemoteLog): Promise<number> {
   }
 }
 
+/**
+ * Returns the time by which local copies expire: the leader's. While that is unknown or wrong, it is
+ * the majority's, so that the disk does not fill up with records that the bucket has.
+ */
+export function localExpiryTimeOf({ partition: { log }, bucket }: RemoteLog): number {
+  const { leaderTimeMs = bucket.clock.now(), majorityTimeMs = 0 } = log.owner.deletions ?? {}
+  return Number.isFinite(leaderTimeMs) ? leaderTimeMs : majorityTimeMs
+}
+
 /** Returns the end of the segments that local retention deletes, by the loaded manifest. */
-function surplusEndOf({ partition: { log }, bucket, endOffset = 0 }: RemoteLog): number {
+function surplusEndOf(remote: RemoteLog): number {
+  const {
+    partition: { log },
+    endOffset = 0,
+  } = remote
   const { localLogStartOffset: logStartOffset, logEndOffset } = log
   const segments = log.tiering.segmentsFrom(logStartOffset)
   const config = localRetentionOf(log.config)
   const bounds = { logStartOffset, upperOffset: endOffset, logEndOffset }
-  const count = segmentsToDelete({ segments, config, nowMs: bucket.clock.now(), ...bounds })
+  const count = segmentsToDelete({ segments, config, nowMs: localExpiryTimeOf(remote), ...bounds })
   return segments[count]?.baseOffset ?? logEndOffset
 }

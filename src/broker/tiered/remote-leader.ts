@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { DAY_MS, HOUR_MS } from '../../config/keys/row.ts'
 import { ObjectStoreError } from '../../env/object-store.ts'
+import { expiryTimeOf } from '../log/deletion/retention.ts'
 import { MISSING_REMOTE_PART } from '../log/remote-part.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import { expiredUpTo, fold, isExpired, splitAt } from './entry-tree.ts'
@@ -305,7 +306,8 @@ export class RemoteLeader {
       .segmentsFrom(endOffset)
       .filter(({ baseOffset }) => baseOffset >= endOffset)
     const retention = {
-      beforeMs: ms < 0 ? Number.NEGATIVE_INFINITY : this.#nowMs - ms,
+      beforeMs:
+        ms < 0 ? Number.NEGATIVE_INFINITY : expiryTimeOf(log, this.#writer.bucket.clock) - ms,
       surplusBytes: bytes < 0 ? -1 : bytesOf(entries) + bytesOf(local) - bytes,
     }
     if (ms < 0 && retention.surplusBytes < 0) return

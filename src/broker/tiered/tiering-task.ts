@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import { appendCommitted } from './append-committed.ts'
 import type { BucketWriter } from './bucket-writer.ts'
-import { checkedEndOf } from './local-copies.ts'
+import { checkedEndOf, localExpiryTimeOf } from './local-copies.ts'
 import { RemoteLeader } from './remote-leader.ts'
 import { isBucketError, type RemoteLog } from './remote-log.ts'
 import { isCopying, isDueToSeal, isDueToUpload, lagOf, type UploadLag } from './upload-schedule.ts'
@@ -190,7 +190,7 @@ export class TieringTask {
   /** Deletes local segments that the bucket has, according to a manifest that was just read. */
   async #deleteLocally(): Promise<void> {
     const { remote } = this
-    const { partition, bucket } = remote
+    const { partition } = remote
     const { writer } = this.#host
     const isWanted = () =>
       partition.config['remote.storage.enable'] &&
@@ -199,7 +199,7 @@ export class TieringTask {
       (!partition.isLeader || this.#leader?.hasClaimed === true)
     const isDue = async () =>
       partition.log.damage.length > 0 ||
-      partition.log.tiering.exceedsLocalRetention(bucket.clock.now())
+      partition.log.tiering.exceedsLocalRetention(localExpiryTimeOf(remote))
     if (!isWanted() || !(await isDue())) return
     // A leader need not ask the bucket if it has uploaded nothing that is still on the disk.
     if (partition.isLeader && this.#uploadedUpTo <= partition.log.localLogStartOffset) return
@@ -211,7 +211,7 @@ export class TieringTask {
     const tieredEnd = remote.endOffset ?? 0
     await partition.log.tiering.leaveDamageToBucket(tieredEnd, checkedEnd)
     await partition.log.tiering.applyLocalRetention(
-      bucket.clock.now(),
+      localExpiryTimeOf(remote),
       Math.min(checkedEnd, tieredEnd),
     )
   }

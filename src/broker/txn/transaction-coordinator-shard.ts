@@ -51,6 +51,7 @@ export interface PreparedTransaction {
 export interface TransactionCoordinatorShardOptions {
   readonly host: ShardHost<TransactionRecord>
   readonly clock: Clock
+  readonly expiryTimeMs?: (() => number) | undefined
   readonly config: BrokerConfig
   readonly rules: TransactionRules
   readonly logger: Logger
@@ -98,6 +99,7 @@ const BEING_COMPLETED = { records: [], response: 'being completed', isProvisiona
 export class TransactionCoordinatorShard implements CoordinatorShard<TransactionRecord> {
   readonly #host: ShardHost<TransactionRecord>
   readonly #clock: Clock
+  readonly #expiryTimeMs: () => number
   readonly #config: BrokerConfig
   readonly #rules: TransactionRules
   readonly #logger: Logger
@@ -124,6 +126,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   constructor(options: TransactionCoordinatorShardOptions) {
     this.#host = options.host
     this.#clock = options.clock
+    this.#expiryTimeMs = options.expiryTimeMs ?? (() => options.clock.now())
     this.#config = options.config
     this.#rules = options.rules
     this.#logger = options.logger
@@ -459,7 +462,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   #forgetExpired(): readonly TransactionRecord[] {
     this.#expiryRest ??= this.#transactions.values()
     const expirationMs = this.#config.get('transactional.id.expiration.ms')
-    const nowMs = this.#clock.now()
+    const nowMs = this.#expiryTimeMs()
     const records: TransactionRecord[] = []
     for (let count = 0; count < TRANSACTIONS_PER_SWEEP; count++) {
       const next = this.#expiryRest.next()

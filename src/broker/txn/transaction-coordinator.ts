@@ -56,7 +56,15 @@ export class TransactionCoordinator {
 
   constructor(options: TransactionCoordinatorOptions) {
     this.#options = options
-    const { clock, config, logger, metadata, destination, retryClock = clock } = options
+    const {
+      clock,
+      config,
+      logger,
+      metadata,
+      destination,
+      expiryTimeMs,
+      retryClock = clock,
+    } = options
     this.#markers = new MarkerSender({ clock: retryClock, logger, metadata, destination })
     this.#completions = new HeldCompletions(retryClock)
     this.#mayLog = logLimit(retryClock)
@@ -66,7 +74,16 @@ export class TransactionCoordinator {
       TRANSACTIONS_TOPIC,
       options,
       transactionRecordCodec(options.transactionVersion),
-      (host) => new TransactionCoordinatorShard({ host, clock, config, rules, logger, finish }),
+      (host) =>
+        new TransactionCoordinatorShard({
+          host,
+          clock,
+          config,
+          rules,
+          logger,
+          finish,
+          expiryTimeMs,
+        }),
     )
   }
 

@@ -206,6 +206,19 @@ groups:
             {{ $labels.directory }} on {{ $labels.instance }} has *.unconfirmed_* folders from a crash.
             See docs/operating/recovery.md before you remove them.
 
+      # NTP corrects the clock of a machine that has just started within this time.
+      - alert: OttlaClocksDiffer
+        expr: |
+          max by (job) (ottla_wrong_clocks{job="ottla"}) > 0
+            or on (job) ottla:kept_alerts{job="ottla", alertname="OttlaClocksDiffer"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The clocks of {{ $labels.job }} differ by over a minute, and retention may stand still.
+            ottla cluster info names the nodes.
+
       # A rolling change of a setting is usually over within this time.
       - alert: OttlaSettingsDiffer
         expr: |

@@ -71,7 +71,7 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (context, reque
       configs: [],
     }),
   )
-  const { reachability, replicas } = context.broker
+  const { reachability, replicas, settingsWatch } = context.broker
   // Authorization has removed the brokers from the request of a client that may not see them.
   const isAllowed = results.some(({ resourceType }) => resourceType === ConfigResourceType.BROKER)
   const failure = request.includeBucketFailure && isAllowed && replicas.remoteLogs?.failure
@@ -80,7 +80,8 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (context, reque
     request.includeUnreachableNodes && isAllowed ? reachability?.unreachableNodes() : null,
   ])
   const bucketFailure = failure || null
-  return { throttleTimeMs: 0, results, bucketFailure, differences, unreachableNodes }
+  const wrongClocks = (request.includeDifferences && isAllowed && settingsWatch?.wrongClocks) || []
+  return { throttleTimeMs: 0, results, bucketFailure, differences, wrongClocks, unreachableNodes }
 }
 
 /** Resolves to null if a broker's settings are unknown. The client then asks each node itself. */

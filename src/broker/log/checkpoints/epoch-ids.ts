@@ -63,6 +63,16 @@ export function sharedEndOf(
   return 0
 }
 
+/**
+ * Returns the offset below which a log with these epochs has the very records that `deletion` has
+ * removed elsewhere, or 0. Two logs with the same epoch and id are equal up to the end of that epoch.
+ */
+export function deletedEndIn(own: readonly EndedEpoch[], deletion: EndedEpoch | undefined): number {
+  if (!deletion?.id) return 0
+  const same = own.find(({ epoch, id }) => epoch === deletion.epoch && id === deletion.id)
+  return Math.min(same?.endOffset ?? 0, deletion.endOffset)
+}
+
 /** The ids of one partition's leader epochs. A log without a `file` keeps none. */
 export class EpochIds {
   /**
@@ -70,6 +80,8 @@ export class EpochIds {
    * below the log start has the same history.
    */
   deleted: readonly EndedEpoch[] = []
+  /** The last deletion that a leader has decided: its end, and the epoch of its last record. */
+  deletion: EndedEpoch | undefined
   readonly #epochs: LeaderEpochs
   readonly #file: EpochIdFile | undefined
   #key = ''
@@ -128,8 +140,18 @@ export class EpochIds {
     return isConsecutive ? [...this.deleted.filter(({ epoch }) => epoch < first), ...ended] : ended
   }
 
-  /** Must be called before the log start moves to `offset`. */
-  noteDeletion(offset: number, logEndOffset: number, areAllInSync: boolean): void {
+  takeOver({ deleted, deletion }: Partial<Pick<EpochIds, 'deleted' | 'deletion'>>): void {
+    this.deleted = deleted ?? []
+    this.deletion = deletion
+  }
+
+  /** Must be called before the log start moves to `offset`. `isBinding` is that of `Deletions`. */
+  noteDeletion(
+    offset: number,
+    logEndOffset: number,
+    areAllInSync: boolean,
+    isBinding = false,
+  ): void {
     // A broker that is alone has no ids, and no other replica.
     if (!this.#file?.get(this.#key)?.size) return
     const count = areAllInSync ? MAX_DELETED_EPOCHS : MAX_DELETED_EPOCHS_OUT_OF_SYNC
@@ -139,6 +161,7 @@ export class EpochIds {
     this.deleted = all
       .slice(Math.max(0, last + 1 - count), last + 1)
       .map((each) => ({ ...each, endOffset: Math.min(each.endOffset, offset) }))
+    if (isBinding && this.deleted.at(-1)?.id) this.deletion = this.deleted.at(-1)
   }
 
   /** Makes the ids durable. Returns undefined if they are. Rejects with `DiskError`. */

@@ -32,7 +32,8 @@ export class LogCheckpoints {
     const { files, segments, context, writer, home } = this.#parts
     const { topicId, epochIds } = this.#log
     this.#parts.bounds.open(hints)
-    if (hints.summary?.topicId === topicId) epochIds.deleted = hints.summary?.deletedEpochs ?? []
+    const { deletedEpochs: deleted = [], deletion } = hints.summary ?? {}
+    if (hints.summary?.topicId === topicId) epochIds.takeOver({ deleted, deletion })
     if (topicId !== undefined && hints.isIdLogged) await files.folder.assignLoggedId(topicId)
     else if (topicId !== undefined) await files.folder.assignId(topicId, segments.count > 0)
     // After a failed sync, the entry with the topic id may never reach the disk.
@@ -92,7 +93,7 @@ export class LogCheckpoints {
     const damagedEnd = this.#parts.damaged.ranges.reduce((end, { to }) => Math.max(end, to), 0)
     const knownEnd = Math.min(damagedEnd, this.#truncator.cutOffset)
     const compaction = this.#parts.bounds.current
-    const { deleted } = this.#log.epochIds
+    const { deleted, deletion } = this.#log.epochIds
     return {
       topicId: this.#log.topicId,
       segments: this.#parts.damaged.isEmpty ? segmentsChecksum(segments, bounds) : undefined,
@@ -104,6 +105,7 @@ export class LogCheckpoints {
       knownEnd: knownEnd > bounds.recoveryPoint ? knownEnd : undefined,
       compaction: compaction === NOT_COMPACTED ? undefined : compaction,
       deletedEpochs: deleted.length === 0 ? undefined : deleted,
+      deletion,
     }
   }
 

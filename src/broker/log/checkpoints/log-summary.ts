@@ -37,6 +37,8 @@ export interface LogSummary {
   readonly compaction?: CompactionBounds | undefined
   /** See `EpochIds.deleted`. */
   readonly deletedEpochs?: readonly EndedEpoch[] | undefined
+  /** See `EpochIds.deletion`. */
+  readonly deletion?: EndedEpoch | undefined
 }
 
 /** What a clean stop records of a log that it leaves to the write-ahead log. */

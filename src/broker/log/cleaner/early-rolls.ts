@@ -63,7 +63,9 @@ export class EarlyRolls {
     const isRecent = ({ appendedMs }: Segment) => Math.abs(nowMs - appendedMs) < lagMsOf(log)
     const segments = log.compaction.segmentsToClean()
     // A start takes a segment's time from its file, which compaction has written.
-    const dirty = segments.filter(({ baseOffset }) => baseOffset >= log.compaction.cleanedOffset)
+    const dirty = segments.filter(
+      ({ baseOffset }) => baseOffset >= log.compaction.cleanerCheckpoint,
+    )
     return dirty.find(isRecent)?.baseOffset ?? Number.POSITIVE_INFINITY
   }
 }

@@ -5,6 +5,7 @@ import { OFFSETS_TOPIC } from '../../../config/internal-topics.ts'
 import { DiskError, type StartThread, type Timer } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { HEADER_BYTES, maxTimestampOf } from '../../../records/batch.ts'
+import { expiryTimeOf } from '../deletion/retention.ts'
 import type { LogDirectory } from '../directories/log-directory.ts'
 import { isRetriable } from '../disk-errors.ts'
 import type { Log } from '../log.ts'
@@ -178,12 +179,13 @@ export class LogCleaner {
       log.compaction.isUncleanable = false
       return undefined
     }
-    log.compaction.noteCleaned(directory.cleanedOffset(log) ?? -1)
+    log.compaction.noteCheckpoint(directory.cleanedOffset(log) ?? -1)
     this.#assumeDropped(log)
     if (this.#uncleanable.get(log) === log.cutCount) return undefined
     if (log.keyIndex?.isReady === false) return undefined
     try {
       await log.compaction.learnTimes()
+      const nowMs = expiryTimeOf(log, context.env.clock)
       if (hasMaxLag(log.config)) {
         await context.env.disk.whenWritable?.(log.directory)
         // An old active segment is sealed here, since otherwise only an append would roll it.
@@ -195,7 +197,7 @@ export class LogCleaner {
       const cleanable = this.#duePartOf(log, {
         segments: log.compaction.segmentsToClean(),
         config: log.config,
-        nowMs: context.env.clock.now(),
+        nowMs,
         logStartOffset: log.localLogStartOffset,
         cleanedOffset: directory.cleanedOffset(log),
         stableOffset: Math.min(log.stableOffset, this.#earlyRolls.firstRecentOffset(log)),
@@ -232,8 +234,8 @@ export class LogCleaner {
   }
 
   #expiryOf(log: Log): Expiry {
-    const { areAllInSync, cleanedByAll } = log.owner
-    const nowMs = this.#options.context.env.clock.now()
+    const { areAllInSync, cleanedByAll, deletions } = log.owner
+    const leaderMs = expiryTimeOf(log, this.#options.context.env.clock)
     // Delete horizons are extended by the longest compaction: they count from its start, and it may
     // remove the deleted values only at its end.
     const longestMs = this.#history.get(log)?.longestMs ?? 0
@@ -241,8 +243,9 @@ export class LogCleaner {
     return {
       cleanedByAll: keepsAll ? -1 : (cleanedByAll?.() ?? Number.POSITIVE_INFINITY),
       dropsCommits: log.topic === OFFSETS_TOPIC,
-      nowMs,
-      expiredUpToMs: nowMs - longestMs,
+      // A horizon from a clock that is behind would have passed once that clock is set right.
+      nowMs: Math.max(leaderMs, deletions?.majorityTimeMs ?? leaderMs),
+      expiredUpToMs: leaderMs - longestMs,
     }
   }
 

@@ -73,7 +73,8 @@ export class LogTrimmer {
       if (offset <= this.totalStartOffset) return
       if (offset > this.#parts.writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
       const { epochIds, logEndOffset, owner } = this.#log
-      epochIds.noteDeletion(offset, logEndOffset, owner.areAllInSync?.() ?? true)
+      const areAllInSync = owner.areAllInSync?.() ?? true
+      epochIds.noteDeletion(offset, logEndOffset, areAllInSync, owner.deletions?.isBinding)
       if (this.remotePart !== undefined && offset < this.startOffset) {
         await this.#noteRemote({ ...this.remotePart, startOffset: offset })
       } else await this.#noteDeletedBelow(offset)
@@ -228,9 +229,11 @@ export class LogTrimmer {
     let [from, to] = [0, 0]
     let keys: RetentionKey[] = []
     const sizeBytes = await this.#deleteOldest(
-      () => this.#surplus(nowMs, this.#totalRetention(nowMs)),
+      () => this.#expired(nowMs),
       (start, surplus) => {
         const limits = { nowMs, config: this.#totalRetention(nowMs) }
+        if (this.#log.owner.deletions?.leaderStartOffset !== undefined)
+          return this.#moveStart(start)
         from = this.totalStartOffset
         to = start
         keys = surplus
@@ -247,6 +250,18 @@ export class LogTrimmer {
       keys,
     )
     return sizeBytes
+  }
+
+  /**
+   * Returns the segments that retention deletes. On a follower, those are only such that the leader
+   * has deleted. It still has some if its disk was too full to move the log start.
+   */
+  #expired(nowMs: number): Segment[] {
+    const config = this.#totalRetention(nowMs)
+    const leaderStart = this.#log.owner.deletions?.leaderStartOffset
+    if (leaderStart === undefined) return this.#surplus(nowMs, config)
+    const start = Math.max(this.startOffset, leaderStart)
+    return this.#surplus(nowMs, config, start, start)
   }
 
   /**
@@ -363,7 +378,12 @@ export class LogTrimmer {
   }
 
   /** Returns the segments below `upperOffset` that exceed the retention of `config`. */
-  #surplus(nowMs: number, config: TopicConfig, upperOffset = Number.POSITIVE_INFINITY): Segment[] {
+  #surplus(
+    nowMs: number,
+    config: TopicConfig,
+    upperOffset = Number.POSITIVE_INFINITY,
+    logStartOffset = this.startOffset,
+  ): Segment[] {
     const { writer } = this.#parts
     // Batches that wait for space must not keep the records before them from being deleted.
     const logEndOffset = writer.isStalled ? writer.writtenOffset : writer.endOffset
@@ -374,7 +394,7 @@ export class LogTrimmer {
       segments,
       config,
       nowMs,
-      logStartOffset: this.startOffset,
+      logStartOffset: Math.min(logStartOffset, writer.writtenOffset),
       // The written offset is a limit too, since on a follower the high watermark may be above it.
       upperOffset: Math.min(this.#log.highWatermark, writer.writtenOffset, upperOffset),
       logEndOffset,

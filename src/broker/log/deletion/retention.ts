@@ -1,8 +1,18 @@
 import { localRetention } from '../../../config/tiering.ts'
 import type { TopicConfig } from '../../../config/topic-config.ts'
+import type { Clock } from '../../../env/env.ts'
 import { lastOffsetOf, maxTimestampOf } from '../../../records/batch.ts'
+import type { Deletions } from '../log-owner.ts'
 import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from '../segments/index-tables.ts'
 import { MAX_OFFSETS, type Segment } from '../segments/segment.ts'
+
+/** Returns the time by which the records of a log expire; see `Deletions.leaderTimeMs`. */
+export function expiryTimeOf(
+  { owner }: { readonly owner: { readonly deletions?: Deletions | undefined } },
+  clock: Clock,
+): number {
+  return owner.deletions?.leaderTimeMs ?? clock.now()
+}
 
 export interface RetentionInput {
   readonly segments: readonly Segment[]

@@ -21,6 +21,10 @@ export class LogTasks {
   readonly scrubbers = new Map<LogDirectory, Scrubber>()
   /** Returns the metadata log if it is open. It is scrubbed with the first directory's logs. */
   metadataLog: () => Log | undefined = () => undefined
+  /** Returns the time by which producers expire, which is -Infinity while the clock is in doubt. */
+  ownTimeMs = (): number => this.#options.env.clock.now()
+  /** Reports whether a broker lacks disk space. It frees some only after its leaders have. */
+  othersLackRoom = (): boolean => false
   readonly #options: LogManagerOptions
   readonly #directories: readonly LogDirectory[]
   readonly #applyRetention: () => Promise<unknown>
@@ -108,7 +112,8 @@ export class LogTasks {
     // No other program shares a disk in memory.
     const isShared = this.#options.config.get('ottla.storage') !== 'memory'
     if (isShared) directory.ballast.refill(measured, directory.logs.size)
-    if (!isShort || this.#options.env.clock.monotonicMs() < this.#retentionFromMs) return
+    if (!isShort && !this.othersLackRoom()) return
+    if (this.#options.env.clock.monotonicMs() < this.#retentionFromMs) return
     // Retention runs after each check: it may have been lowered, and its next run be minutes away.
     this.#freeing ??= this.#attempt(this.#applyRetention).finally(() => {
       this.#freeing = undefined
@@ -120,7 +125,7 @@ export class LogTasks {
     const expirationMs = config.get('producer.id.expiration.ms')
     const budget = new TimeBudget(env.clock)
     for (const log of this.#directories.flatMap(({ logs }) => [...logs.values()])) {
-      log.expireProducers(env.clock.now(), expirationMs)
+      log.expireProducers(this.ownTimeMs(), expirationMs)
       if (budget.isOver()) await budget.pause()
     }
   }

@@ -119,7 +119,7 @@ export function reportOutOfRange(
     fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE)
   } else {
     const sharedEndOffset = sharedEndWith(follower, target, partition)
-    const { logStartOffset } = log
-    fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE, { logStartOffset, sharedEndOffset })
+    const details = { logStartOffset: log.logStartOffset, deletion: log.epochIds.deletion }
+    fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE, { sharedEndOffset, ...details })
   }
 }

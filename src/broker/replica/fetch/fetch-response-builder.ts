@@ -3,7 +3,7 @@ import { bigBuffers } from '../../../base/big-buffers.ts'
 import { type Clock, DiskError } from '../../../env/env.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { BULK_SHARE } from '../../../env/scheduler.ts'
-import type { EpochId } from '../../log/checkpoints/epoch-ids.ts'
+import type { EndedEpoch, EpochId } from '../../log/checkpoints/epoch-ids.ts'
 import {
   type CompactionBounds,
   type CopyReason,
@@ -41,6 +41,8 @@ export interface PartitionFetched {
   /** What compaction has done to the records that a follower gets. */
   compaction?: CompactionBounds | undefined
   readonly copyReason?: CopyReason
+  /** For a follower that has yet to repeat it, the deletion that has moved the log start. */
+  readonly deletion?: EndedEpoch | undefined
   /** With OFFSET_OUT_OF_RANGE, the offset up to which a follower has this log's history. */
   readonly sharedEndOffset?: number
   currentLeader: { readonly leaderId: number; readonly leaderEpoch: number } | undefined
@@ -319,7 +321,9 @@ export class FetchResponseBuilder {
   addError(
     target: PartitionFetch,
     errorCode: ErrorCode,
-    details?: Partial<Pick<PartitionFetched, 'logStartOffset' | 'sharedEndOffset' | 'copyReason'>>,
+    details?: Partial<
+      Pick<PartitionFetched, 'logStartOffset' | 'sharedEndOffset' | 'copyReason' | 'deletion'>
+    >,
   ): void {
     this.#urgent = true
     const response = this.#partitionResponse(target, undefined, undefined)
@@ -372,6 +376,12 @@ export class FetchResponseBuilder {
     return isBehind ? offered : undefined
   }
 
+  #deletionFor(target: PartitionFetch, partition: Partition | undefined): EndedEpoch | undefined {
+    if (this.options.follower === undefined || partition === undefined) return undefined
+    const { logStartOffset, epochIds } = partition.log
+    return target.logStartOffset < logStartOffset ? epochIds.deletion : undefined
+  }
+
   /** Sends the consumer to a nearer broker. */
   addReadReplica(target: PartitionFetch, partition: Partition, preferredReadReplica: number): void {
     this.#urgent = true
@@ -415,6 +425,7 @@ export class FetchResponseBuilder {
       divergingEpoch,
       epochIds: undefined,
       compaction: undefined,
+      deletion: this.#deletionFor(target, partition),
       currentLeader: undefined,
       preferredReadReplica: HERE,
       abortedTransactions: this.options.readCommitted ? NONE_ABORTED : null,

@@ -1,4 +1,4 @@
-import type { IdentifiedEpoch } from '../../log/checkpoints/epoch-ids.ts'
+import type { EndedEpoch, IdentifiedEpoch } from '../../log/checkpoints/epoch-ids.ts'
 import type { CompactionBounds } from '../../log/compaction-bounds.ts'
 import type { IdlePartition } from '../change-notifier.ts'
 import type { FollowerState } from '../leader/follower-state.ts'
@@ -29,6 +29,7 @@ export interface FetchPosition {
   readonly cleanedOffset: number
   /** The follower's last epochs; see `FetchedLog`. */
   readonly recentEpochs?: readonly IdentifiedEpoch[]
+  readonly deletion?: EndedEpoch
   /** What compaction has done to the follower's log. Its required offset is -1 if it sends none. */
   readonly compaction?: CompactionBounds
   readonly partitionMaxBytes: number
@@ -63,6 +64,7 @@ export class PartitionFetch implements WaitingFetch, IdlePartition {
   cleanedOffset = -1
   highWatermark = -1
   recentEpochs = NO_EPOCHS
+  deletion: EndedEpoch | undefined = undefined
   /** Undefined for consumers, for followers without batches, and for releases before 0.6.0. */
   compaction: CompactionBounds | undefined = undefined
 
@@ -144,6 +146,7 @@ export class PartitionFetch implements WaitingFetch, IdlePartition {
     this.highWatermark = position.highWatermark > fetchOffset ? 0 : position.highWatermark
     const { compaction } = position
     this.compaction = compaction && compaction.requiredOffset >= 0 ? compaction : undefined
+    this.deletion = position.deletion?.id ? position.deletion : undefined
     // A session must not keep more than a follower sends.
     const { recentEpochs = NO_EPOCHS } = position
     const isKept = recentEpochs.length > 0 && recentEpochs.length <= MAX_RECENT_EPOCHS

@@ -14,8 +14,8 @@ import type { Partition } from '../partition.ts'
 import type { ReplicationThrottle } from '../replication-throttle.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import { FollowerHealing, type HealingOptions } from './follower-healing.ts'
+import type { LeaderAnswer } from './follower-plan.ts'
 import type { FollowerSyncs } from './follower-syncs.ts'
-import { startOver, truncateToLeader } from './follower-truncation.ts'
 
 export interface FetchedPartitionsOptions extends HealingOptions {
   /** The replication throttle, which all fetchers of this broker share. */
@@ -55,8 +55,10 @@ export class FetchedPartitions {
     followed: FollowedPartition,
     fetched: FetchResponsePartitionData,
   ): Promise<void> | undefined {
-    const { errorCode, divergingEpoch } = fetched
+    const { errorCode, divergingEpoch, epochIds, deletion } = fetched
     followed.partition.leaderState.toldCleanedOffset = fetched.cleanedOffset
+    // The checkpoint that moves the log start stores it.
+    if (deletion.id !== 0) followed.partition.log.epochIds.deletion = deletion
     if (followed.isToldLost) {
       void this.#healing.heal(followed, fetched).then(() => this.#host.wake())
       return undefined
@@ -67,10 +69,8 @@ export class FetchedPartitions {
       return undefined
     }
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
-      followed.diverged(fetched.epochIds)
-      return this.#change(followed, () =>
-        startOver(this.#options, followed, fetched.logStartOffset, fetched.sharedEndOffset),
-      )
+      const { logStartOffset: offset, sharedEndOffset: sharedEnd } = fetched
+      return this.#follow(followed, { type: 'out of range', offset, sharedEnd, epochIds })
     }
     if (errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE) {
       // The other partitions do not wait for the bucket.
@@ -82,8 +82,8 @@ export class FetchedPartitions {
       return undefined
     }
     if (divergingEpoch.epoch >= 0) {
-      followed.diverged(fetched.epochIds)
-      return this.#change(followed, () => truncateToLeader(this.#options, followed, divergingEpoch))
+      const { epoch, endOffset: offset } = divergingEpoch
+      return this.#follow(followed, { type: 'diverges', epoch, offset, epochIds })
     }
     const { logEndOffset } = followed.partition.log
     const { fetchOffset = logEndOffset } = followed.told ?? {}
@@ -141,7 +141,8 @@ export class FetchedPartitions {
         const size = Math.min(Math.max(sizeOf(chunk, at), 1), chunk.length - at)
         const batch = chunk.subarray(at, at + size)
         if (this.#beginsBefore(partition, batch)) {
-          const restart = () => partition.truncation.restartAt(baseOffsetOf(batch, 0))
+          const restart = () =>
+            partition.truncation.follow({ type: 'goes on at', offset: baseOffsetOf(batch, 0) })
           return this.#appendAfter(followed, fetched, batch, restart)
         }
         // Markers may use the reserve, so that open transactions can end.
@@ -187,9 +188,8 @@ export class FetchedPartitions {
     const { partition } = followed
     followed.compareWith(highWatermark, this.#options.clock.monotonicMs())
     partition.followHighWatermark(Math.min(highWatermark, sharedEnd))
-    const hasMoved = logStartOffset > partition.log.logStartOffset
-    if (!hasMoved || logStartOffset > partition.highWatermark) return undefined
-    return this.#change(followed, () => partition.log.advanceLogStart(logStartOffset))
+    if (logStartOffset <= partition.log.logStartOffset) return undefined
+    return this.#follow(followed, { type: 'starts at', offset: logStartOffset })
   }
 
   /**
@@ -237,6 +237,10 @@ export class FetchedPartitions {
 
   // Bringing the log in line with the leader's.
 
+  #follow(followed: FollowedPartition, answer: LeaderAnswer): Promise<void> {
+    return this.#change(followed, () => followed.partition.truncation.follow(answer))
+  }
+
   /**
    * Runs a change of the log that takes time. After a failure either the log has failed, or the
    * change is retried.
@@ -278,7 +282,7 @@ export class FetchedPartitions {
         isFromEnd,
       )
       if (!followed.isCurrent) return
-      await partition.truncation.restartAt(offset, history)
+      await partition.truncation.follow({ type: 'goes on at', offset }, history)
       events.add('info', partition, { leaderId }, 'logs restarted behind their part in the bucket')
       followed.resumeMs = Number.NEGATIVE_INFINITY
     } catch (error) {

@@ -1,5 +1,5 @@
 import type { FetchRequestPartitionDraft } from '#protocol'
-import { type EpochId, type IdentifiedEpoch, idsDiffer } from '../../log/checkpoints/epoch-ids.ts'
+import type { EpochId, IdentifiedEpoch } from '../../log/checkpoints/epoch-ids.ts'
 import { CopyReason } from '../../log/compaction-bounds.ts'
 import type { IdlePartition } from '../change-notifier.ts'
 import { MAX_RECENT_EPOCHS } from '../leader/log-relation.ts'
@@ -207,7 +207,7 @@ export class FollowedPartition implements IdlePartition {
     const isAtEnd = isDurable || !log.appends.isStalled
     const fetchOffset = isAtEnd ? log.logEndOffset : durableOffset
     const lastFetchedEpoch = isAtEnd ? log.latestEpoch : log.epochAt(fetchOffset - 1)
-    const { cleanedOffset } = log.compaction
+    const cleanedOffset = log.compaction.cleanerCheckpoint
     return { fetchOffset, durableOffset, lastFetchedEpoch, logStartOffset, cleanedOffset }
   }
 
@@ -228,6 +228,7 @@ export class FollowedPartition implements IdlePartition {
       highWatermark,
       lastFetchedEpochId: log.epochIds.before(told.fetchOffset, told.lastFetchedEpoch),
       recentEpochs: this.#recentEpochs(),
+      deletion: this.lag === undefined ? log.epochIds.deletion : undefined,
       compaction: told.fetchOffset === LOST ? undefined : log.compaction.bounds.reported,
       ...told,
     }
@@ -246,15 +247,5 @@ export class FollowedPartition implements IdlePartition {
     const { log } = this.partition
     if (epochIds.length > 0 || !this.#hasAdoptedIds) log.epochIds.adopt(epochIds, log.logEndOffset)
     this.#hasAdoptedIds = true
-  }
-
-  /** Called with the ids in an answer that makes the log truncate. */
-  diverged(epochIds: readonly EpochId[]): void {
-    const { log, truncation } = this.partition
-    const { latestEpoch } = log
-    const theirs = epochIds.find(({ epoch }) => epoch === latestEpoch)?.id
-    const isOther =
-      latestEpoch > this.leaderEpoch || idsDiffer(theirs, log.epochIds.of(latestEpoch))
-    if (isOther) truncation.owedCopy = 'truncated'
   }
 }

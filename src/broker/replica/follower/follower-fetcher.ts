@@ -20,6 +20,7 @@ export interface FollowerFetcherOptions extends FetchedPartitionsOptions {
   readonly leader: LeaderEndpoint
   /** How long a fetch may wait for new records. */
   readonly fetchWaitMs: () => number
+  readonly onFetched?: () => void
 }
 
 const FIRST_RETRY_MS = 20
@@ -52,7 +53,7 @@ export class FollowerFetcher {
   #retryMs = FIRST_RETRY_MS
   /** Fetches that have failed since the last one that was answered. */
   #failures = 0
-  /** When the first fetch was sent that has no answer yet. */
+  /** Since when a fetch has been waiting without a byte from the leader. */
   #askedAtMs: number | undefined
   #isFetching = false
   #interrupted = false
@@ -80,6 +81,10 @@ export class FollowerFetcher {
     return this.#followed.values()
   }
 
+  get active(): Iterable<FollowedPartition> {
+    return this.#active
+  }
+
   get size(): number {
     return this.#followed.size
   }
@@ -88,7 +93,7 @@ export class FollowerFetcher {
     return this.#options.leaderId
   }
 
-  /** True if the leader has not answered for much longer than a fetch may wait. */
+  /** True if the leader has sent no byte for much longer than a fetch may wait. */
   get isUnanswered(): boolean {
     const { clock, fetchWaitMs } = this.#options
     return (
@@ -228,7 +233,7 @@ export class FollowerFetcher {
     let response: FetchResponse
     try {
       const timeoutMs = request.maxWaitMs + config.get('replica.socket.timeout.ms')
-      response = await leader.fetch(request, timeoutMs)
+      response = await leader.fetch(request, timeoutMs, this.#receiving)
     } catch (error) {
       this.#isFetching = false
       if (!(error instanceof NetworkError)) throw error
@@ -244,11 +249,16 @@ export class FollowerFetcher {
       this.#succeeded()
       this.#session.continue(response)
       await this.#accept(response)
+      this.#options.onFetched?.()
       return
     }
     const wasFull = this.#session.isFull
     this.#session.reset()
     if (wasFull) await this.#backOff({ errorCode: response.errorCode })
+  }
+
+  readonly #receiving = (): void => {
+    this.#askedAtMs = this.#options.clock.monotonicMs()
   }
 
   #succeeded(): void {

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../base/group-by.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import { javaHash } from '../../coordinator/java-hash.ts'
@@ -25,6 +26,7 @@ export interface FollowerLag {
 
 /** The cap on `num.replica.fetchers`. Kafka has none, but more make nothing faster. */
 const MAX_FETCHERS = 64
+const PROGRESS_MS = 10_000
 
 /**
  * Fetches everything this broker follows, with up to `num.replica.fetchers` fetchers per leader,
@@ -36,15 +38,30 @@ export class FollowerFetchers {
   readonly #fetchers = new Map<string, FollowerFetcher>()
   readonly #fetcherOf = new Map<Partition, string>()
   readonly #throttle: ReplicationThrottle
+  #reportedMs: number
 
   constructor(options: FollowerFetchersOptions) {
     this.#options = options
+    this.#reportedMs = options.clock.monotonicMs()
     this.#throttle = new ReplicationThrottle('follower', options)
   }
 
   get silentLeaders(): number[] {
-    const unanswered = [...this.#fetchers.values()].filter((fetcher) => fetcher.isUnanswered)
-    return [...new Set(unanswered.map(({ leaderId }) => leaderId))]
+    const byLeader = groupBy([...this.#fetchers.values()], ({ leaderId }) => leaderId)
+    return [...byLeader].flatMap(([id, all]) => (all.every((each) => each.isUnanswered) ? id : []))
+  }
+
+  /** Logs from time to time how much the replicas outside the ISR still lack. */
+  #reportProgress(): void {
+    const { clock, logger } = this.#options
+    if (clock.monotonicMs() < this.#reportedMs + PROGRESS_MS) return
+    this.#reportedMs = clock.monotonicMs()
+    const lags = [...this.#fetchers.values()].flatMap(({ active }) =>
+      [...active].flatMap(({ partition, lag }) => (lag && !partition.isElectable ? lag : [])),
+    )
+    if (lags.length === 0) return
+    const recordsLeft = lags.reduce((sum, lag) => sum + lag, 0)
+    logger.info({ partitions: lags.length, recordsLeft }, 'catching up with the leaders')
   }
 
   /** Returns the lag of each partition whose leader has answered in this epoch. */
@@ -63,7 +80,8 @@ export class FollowerFetchers {
       const { leaderId } = partition
       const throttle = this.#throttle
       const leader = this.#options.connect(leaderId)
-      fetcher = new FollowerFetcher({ ...this.#options, throttle, leader, leaderId })
+      const onFetched = () => this.#reportProgress()
+      fetcher = new FollowerFetcher({ ...this.#options, throttle, leader, leaderId, onFetched })
       this.#fetchers.set(key, fetcher)
     }
     this.#fetcherOf.set(partition, key)

@@ -1,17 +1,24 @@
 import { ErrorCode, type FetchResponsePartitionData, KafkaError } from '#protocol'
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { SerialQueue } from '../../../base/serial-queue.ts'
-import { DiskError, NetworkError } from '../../../env/env.ts'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { type Clock, DiskError, type Logger, NetworkError } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { HEADER_BYTES, sizeOf } from '../../../records/batch.ts'
 import { damageOf } from '../../../records/validate.ts'
+import { SHARED_END_UNKNOWN } from '../../log/checkpoints/epoch-ids.ts'
 import { CopyReason } from '../../log/compaction-bounds.ts'
 import { NoIntactCopy } from '../../log/scrub/merged-batches.ts'
+import type { PartitionEvents } from '../partition-events.ts'
 import type { FollowedPartition } from './followed-partition.ts'
-import { startOver, type TruncationOptions } from './follower-truncation.ts'
 import type { ConnectToLeader, LeaderEndpoint } from './leader-endpoint.ts'
 
-export interface HealingOptions extends TruncationOptions {
+export interface HealingOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly events: PartitionEvents
+  readonly config: BrokerConfig
+  readonly leaderId: number
   readonly connect: ConnectToLeader
   readonly brokerId: number
   readonly brokerEpoch: () => number
@@ -66,7 +73,8 @@ export class FollowerHealing {
       if (partition.log.damage.length > 0) await this.#replaceDamaged(followed, startOffset)
       else if (followed.copyReason !== CopyReason.NONE) {
         this.#requireFollowed(followed)
-        await partition.truncation.copyAgain(startOffset, followed.copyReason)
+        const reason = followed.copyReason
+        await partition.truncation.follow({ type: 'copy again', offset: startOffset, reason })
       }
       followed.copyReason = CopyReason.NONE
       followed.succeeded()
@@ -92,7 +100,8 @@ export class FollowerHealing {
     const sharedEnd = log.sizeBytes === 0 ? -1 : await this.#sharedEnd(followed)
     this.#requireFollowed(followed)
     if (sharedEnd <= Math.max(startOffset, log.localLogStartOffset)) {
-      return startOver(this.#options, followed, startOffset)
+      const sharedEnd = SHARED_END_UNKNOWN
+      return truncation.follow({ type: 'out of range', offset: startOffset, sharedEnd })
     }
     await log.healing.heal({
       startOffset,
@@ -101,7 +110,8 @@ export class FollowerHealing {
       isFollowed: () => this.#isFollowed(followed),
     })
     this.#requireFollowed(followed)
-    if (sharedEnd < log.logEndOffset) await truncation.truncateTo(sharedEnd)
+    if (sharedEnd < log.logEndOffset)
+      await truncation.follow({ type: 'shares up to', offset: sharedEnd })
     this.#options.logger.warn(fields, 'damaged batches were replaced with those of the leader')
   }
 

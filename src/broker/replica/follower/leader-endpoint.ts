@@ -2,8 +2,11 @@ import type { FetchRequestDraft, FetchResponse, OttlaDurableOffsetsRequestDraft 
 
 /** The part of another broker that a follower needs. All rejections are `NetworkError`. */
 export interface LeaderEndpoint {
-  /** Sends Fetch v18. `timeoutMs` includes the time that the leader may hold the response. */
-  fetch(request: FetchRequestDraft, timeoutMs: number): Promise<FetchResponse>
+  /**
+   * Sends Fetch v18. `timeoutMs` includes the time that the leader may hold the response. `onBytes` is
+   * called while a large response is arriving.
+   */
+  fetch(request: FetchRequestDraft, timeoutMs: number, onBytes?: () => void): Promise<FetchResponse>
   /** Sends durable offsets behind the fetch in flight. They arrive before the next fetch. */
   report(request: OttlaDurableOffsetsRequestDraft): void
   /** Fails the fetch in flight, so that another can be sent at once. */

@@ -12,8 +12,12 @@ export class PeerLeader implements LeaderEndpoint {
     this.#peer = peer
   }
 
-  async fetch(request: FetchRequestDraft, timeoutMs: number): Promise<FetchResponse> {
-    return this.#peer.current.request('Fetch', FETCH_VERSION, request, timeoutMs)
+  async fetch(
+    request: FetchRequestDraft,
+    timeoutMs: number,
+    onBytes?: () => void,
+  ): Promise<FetchResponse> {
+    return this.#peer.current.request('Fetch', FETCH_VERSION, request, timeoutMs, onBytes)
   }
 
   report(request: OttlaDurableOffsetsRequestDraft): void {

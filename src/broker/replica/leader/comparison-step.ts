@@ -5,6 +5,8 @@ import type { FetchedLog, Relation } from './log-relation.ts'
 export interface Report
   extends Pick<FetchedLog, 'fetchOffset' | 'lastFetchedEpoch' | 'logStartOffset'> {
   readonly relation: Relation
+  /** The offset below which the follower has shown that a leader deleted this log's records. */
+  readonly deletedEnd: number
   /** When the follower first reported this relation. */
   readonly sinceMs: number
 }
@@ -34,8 +36,9 @@ export type ComparisonStep =
   | { readonly type: 'wait' }
   | { readonly type: 'hand over'; readonly brokerId: number }
   | { readonly type: 'record'; readonly uncompared: readonly number[] }
-  | { readonly type: 'trim'; readonly logStartOffset: number }
-  | { readonly type: 'serve' }
+  | { readonly type: 'repeat deletion'; readonly offset: number }
+  /** `startLater` are the followers that lack records which the leader keeps. */
+  | { readonly type: 'serve'; readonly startLater: readonly number[] }
 
 export function nextStep(
   leader: ComparingLeader,
@@ -56,14 +59,13 @@ export function nextStep(
   const uncompared = compared.filter((each) => !hasNoMore(each)).map(({ brokerId }) => brokerId)
   if (uncompared.length > 0) return { type: 'record', uncompared }
 
-  // Records that were deleted on another replica must not come back.
-  const starts = compared.map(({ report }) =>
-    report?.relation === 'prefix' ? report.logStartOffset : 0,
+  const offset = Math.max(...compared.map(({ report }) => report?.deletedEnd ?? 0))
+  if (offset > leader.logStartOffset) return { type: 'repeat deletion', offset }
+
+  const later = compared.filter(
+    ({ report }) => (report?.logStartOffset ?? 0) > leader.logStartOffset,
   )
-  const logStartOffset = Math.max(...starts)
-  return logStartOffset > leader.logStartOffset
-    ? { type: 'trim', logStartOffset }
-    : { type: 'serve' }
+  return { type: 'serve', startLater: later.map(({ brokerId }) => brokerId) }
 }
 
 function hasNoMore({ report }: ComparedFollower): boolean {

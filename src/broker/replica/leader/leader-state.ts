@@ -1,7 +1,9 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { assert } from '../../../base/assert.ts'
 import type { TopicConfig } from '../../../config/topic-config.ts'
 import { DiskError } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
+import type { Deletions } from '../../log/log-owner.ts'
 import type { PartitionImage } from '../../metadata/image.ts'
 import type { PartitionTruncation } from '../partition-truncation.ts'
 import { PendingAppends } from '../produce/pending-appends.ts'
@@ -16,13 +18,18 @@ import { askForUnusedEpoch } from './used-epoch.ts'
 interface LedPartition extends LeaderPartition {
   readonly config: TopicConfig
   readonly isLeader: boolean
-  readonly truncation: Pick<PartitionTruncation, 'owedCopy'>
+  readonly leaderId: number
+  readonly truncation: Pick<PartitionTruncation, 'owe' | 'leaderStartOffset'>
   requireLeader(): void
   followHighWatermark(offset: number): void
 }
 
+const REPEATS = 'this leader deletes records that a former leader has deleted'
+const KEEPS =
+  'followers have deleted records that this leader keeps, since a wrong clock may be the cause; see docs/operating/recovery.md'
+
 /** What a partition's leader knows of its replicas, and the deletions that wait for them. */
-export class LeaderState {
+export class LeaderState implements Deletions {
   #replicas = 0
   #inSyncReplicas = 0
   /**
@@ -39,6 +46,8 @@ export class LeaderState {
   /** Exists on a leader whose followers may have acknowledged records that it lacks. */
   #comparison: LogComparison | undefined
   #isTrimming = false
+  /** The DeleteRecords requests that are being carried out. */
+  #requestedDeletions = 0
   /** The partition's metadata, while this replica leads. */
   #image: PartitionImage | undefined
   readonly awaitingDeletion = new PendingAppends()
@@ -200,11 +209,15 @@ export class LeaderState {
       this.#partition.inSyncChanged()
     }
     const step = comparison.next()
-    if (step.type === 'serve') serve()
-    else if (step.type === 'record') remote.recordUncompared(step.uncompared, serve)
-    else if (step.type === 'trim') void this.#trim(step.logStartOffset)
+    if (step.type === 'serve') {
+      const { startLater: brokerIds } = step
+      if (brokerIds.length > 0)
+        this.#replication.events.add('warn', this.#partition, { brokerIds }, KEEPS)
+      serve()
+    } else if (step.type === 'record') remote.recordUncompared(step.uncompared, serve)
+    else if (step.type === 'repeat deletion') void this.#repeatDeletion(step.offset)
     else if (step.type === 'hand over') {
-      this.#partition.truncation.owedCopy ??= 'unconfirmed'
+      this.#partition.truncation.owe('unconfirmed')
       const follower = remote.find(step.brokerId)
       const epoch = this.#replication.eligibleEpoch(step.brokerId, true) ?? -1
       if (follower === undefined || epoch > follower.brokerEpoch) comparison.forget(step.brokerId)
@@ -212,9 +225,11 @@ export class LeaderState {
     }
   }
 
-  /** Deletes what a follower has deleted. After a failure, the next fetch makes it try again. */
-  async #trim(offset: number): Promise<void> {
+  /** Deletes what a former leader has deleted. After a failure, the next fetch makes it try again. */
+  async #repeatDeletion(offset: number): Promise<void> {
     const partition = this.#partition
+    assert(offset <= partition.log.logEndOffset, 'only records that this log has are deleted')
+    this.#replication.events.add('info', partition, {}, REPEATS)
     this.#isTrimming = true
     try {
       partition.followHighWatermark(offset)
@@ -250,6 +265,25 @@ export class LeaderState {
     return this.remote?.cleanedOffset ?? Number.POSITIVE_INFINITY
   }
 
+  get leaderTimeMs(): number {
+    const { clocks, clock } = this.#replication
+    return clocks?.expiryTimeOf(this.#partition.leaderId) ?? clock.now()
+  }
+
+  get majorityTimeMs(): number {
+    return this.#replication.clocks?.majorityMs ?? this.#replication.clock.now()
+  }
+
+  get leaderStartOffset(): number | undefined {
+    return this.#partition.isLeader ? undefined : this.#partition.truncation.leaderStartOffset
+  }
+
+  /** A leader that may have been replaced may also have missed a change of the retention. */
+  get isBinding(): boolean {
+    if (this.#isTrimming || this.#requestedDeletions > 0) return true
+    return this.#partition.isLeader && this.isSureToLead
+  }
+
   /**
    * Deletes the records before `offset`; -1 stands for the high watermark (KIP-107). Returns the
    * new log start offset.
@@ -265,8 +299,13 @@ export class LeaderState {
     if (before < 0 || before > partition.highWatermark) {
       throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
     }
-    // Repeats the call if the log has moved to another directory in the meantime.
-    while (before > partition.log.logStartOffset) await partition.log.advanceLogStart(before)
+    this.#requestedDeletions++
+    try {
+      // Repeats the call if the log has moved to another directory in the meantime.
+      while (before > partition.log.logStartOffset) await partition.log.advanceLogStart(before)
+    } finally {
+      this.#requestedDeletions--
+    }
     return partition.log.logStartOffset
   }
 

@@ -1,3 +1,4 @@
+import { deletedEndIn } from '../../log/checkpoints/epoch-ids.ts'
 import type { Log } from '../../log/log.ts'
 import type { PartitionImage } from '../../metadata/image.ts'
 import type { Replication } from '../replication.ts'
@@ -67,14 +68,17 @@ export class LogComparison {
     const isNews = before?.relation !== relation
     const sinceMs = isNews ? this.#replication.clock.monotonicMs() : before.sinceMs
     const { fetchOffset, lastFetchedEpoch, logStartOffset } = fetched
+    // Only the first fetches name a deletion.
+    const deletedEnd = deletedEndIn(log.epochIds.ended(log.logEndOffset), fetched.deletion)
     this.#reports.set(brokerId, {
       relation,
+      deletedEnd: Math.max(deletedEnd, before?.deletedEnd ?? 0),
       sinceMs,
       fetchOffset,
       lastFetchedEpoch,
       logStartOffset,
     })
-    // A log that restarts here would later make a leader with another history delete as much.
+    // A log that restarts here loses records that a leader with another history may still have.
     const wouldRestart = fetchOffset <= log.logStartOffset && logStartOffset < log.logStartOffset
     const mayFollow = relation === 'prefix' && !wouldRestart
     if (relation !== 'longer') return !mayFollow && this.pending !== undefined

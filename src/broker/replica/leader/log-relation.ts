@@ -1,4 +1,5 @@
 import {
+  type EndedEpoch,
   epochBefore,
   type IdentifiedEpoch,
   idsDiffer,
@@ -34,6 +35,8 @@ export interface FetchedLog {
   readonly highWatermark: number
   /** Its epochs, at least from the last committed record on. Releases before 0.4.0 send none. */
   readonly recentEpochs: readonly IdentifiedEpoch[]
+  /** See `EpochIds.deletion`. Releases before 0.7.0 send none. */
+  readonly deletion?: EndedEpoch | undefined
 }
 
 /** What the metadata says of a follower and its leader. */
@@ -60,7 +63,6 @@ export function relationOf(own: OwnLog, fetched: FetchedLog, standing: Standing)
   if (epoch < 0) {
     // All its records are deleted. Only its offsets are left, and must not be used again.
     if (fetchOffset > own.intactEnd) return standing.isRecorded ? 'unclear' : 'longer'
-    // The leader would delete what a prefix has deleted, but these were other records.
     return idsDiffer(epochBefore(own.epochs, fetchOffset)?.id, id) ? 'unclear' : 'prefix'
   }
   const ownEpoch = epochBefore(own.epochs, own.intactEnd)?.epoch ?? epoch

@@ -190,7 +190,7 @@ export class RemoteReplicas {
 
   /** The offset below which all replicas have compacted their logs, or -1. */
   get cleanedOffset(): number {
-    let offset = this.#partition.log.compaction.cleanedOffset
+    let offset = this.#partition.log.compaction.cleanerCheckpoint
     for (const { cleanedOffset } of this.#followers) offset = Math.min(offset, cleanedOffset)
     return offset
   }

@@ -13,8 +13,8 @@ export interface FollowerReports {
   /** Returns how long the controller waits for a silent broker before it fences it. */
   readonly sessionMsOf: (brokerId: number) => number
   /**
-   * Returns the brokers that have told the controller that this broker does not answer. Other
-   * followers may be silent because their own disks have failed.
+   * Returns the brokers that have told the controller that they get no byte from this one. Other
+   * followers may be receiving a large response, or their own disks may have failed.
    */
   readonly unanswered: () => readonly number[]
 }
@@ -27,8 +27,8 @@ export class SilentFollowers {
   readonly #replication: Replication
   readonly #reports: FollowerReports
   /**
-   * How long each follower has been silent, by broker id. The time is summed over the checks, so
-   * that a pause of this process is not blamed on followers.
+   * How long each follower has fetched nothing and said that no byte arrives, by broker id. The time
+   * is summed over the checks, so that a pause of this process is not blamed on followers.
    */
   #silentMs = new Map<number, number>()
   /** For each follower, its state in a partition that it has fetched lately. */
@@ -53,9 +53,8 @@ export class SilentFollowers {
     this.#silentMs = silent
     this.#checkedAtMs = clock.monotonicMs()
     if (silent.size === 0) return
-    const { sessionMsOf, unanswered } = this.#reports
-    const isAway = (id: number) =>
-      (silent.get(id) ?? 0) > sessionMsOf(id) + BEYOND_SESSION_MS && unanswered().includes(id)
+    const { sessionMsOf } = this.#reports
+    const isAway = (id: number) => (silent.get(id) ?? 0) > sessionMsOf(id) + BEYOND_SESSION_MS
     for (const partition of led) {
       const { remote } = partition.leaderState
       const brokerIds = remote?.successors ?? []
@@ -64,7 +63,7 @@ export class SilentFollowers {
         'warn',
         partition,
         { brokerIds },
-        'followers cannot reach this leader, so it hands over; records that only it has (acks=1) are lost. Check its advertised address and the network',
+        'followers cannot reach this leader, so it hands over; records that only it has (acks=1) are set aside. Check its advertised address and the network',
       )
     }
   }
@@ -85,6 +84,7 @@ export class SilentFollowers {
       // A broker that fetches any partition can reach this one. One that is fenced may be dead.
       const isHeard = fetchedMs >= this.#checkedAtMs && Number.isFinite(fetchedMs)
       if (isHeard || eligibleEpoch(id) === undefined || !isInTouch()) continue
+      if (!this.#reports.unanswered().includes(id)) continue
       silent.set(id, (this.#silentMs.get(id) ?? 0) + intervalMs)
     }
     return silent

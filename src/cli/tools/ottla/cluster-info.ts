@@ -3,7 +3,7 @@ import { lacksController } from '../../../client/quorum.ts'
 import { listTopics } from '../../../client/topics.ts'
 import { bucketFailures } from './bucket-failures.ts'
 import { brokenLinks, underReplicated, unreachable } from './cluster-faults.ts'
-import { differingSettings, singleCopies, tooFewRacks } from './cluster-warnings.ts'
+import { differingNodes, singleCopies, tooFewRacks } from './cluster-warnings.ts'
 import type { ClientCommand } from './command.ts'
 import { warnOfGaps } from './gaps.ts'
 import { openPorts } from './open-ports.ts'
@@ -35,12 +35,12 @@ export const command: ClientCommand = {
           unfenced.map(({ id }) => id).filter((id) => !failed.has(`${id}`)),
         )
         // All that may meet a silent node is asked at once. A connection has one request at a time.
-        const [failures, brokerIds, isLeaderless, links, settings] = await Promise.all([
+        const [failures, brokerIds, isLeaderless, links, differences] = await Promise.all([
           connecting,
           reached,
           lacksController(client, limitMs),
           brokenLinks(client, unfenced, limitMs),
-          differingSettings(client.fork(), reached),
+          differingNodes(client.fork(), reached),
         ])
         warnOfGaps(context, 'cannot reach broker', failures)
         if (isLeaderless)
@@ -67,7 +67,7 @@ export const command: ClientCommand = {
           underReplicatedPartitions: await underReplicated(client),
           openPorts: await openPorts(client, brokerIds),
           unverifiedTokens: await unverifiedTokens(client, brokerIds),
-          differingSettings: settings,
+          ...differences,
           bucketFailures: await bucketFailures(client, brokerIds),
           singleCopyTopics: await singleCopies(client, context, brokerIds),
           partitionsInTooFewRacks: await tooFewRacks(

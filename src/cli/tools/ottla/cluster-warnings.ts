@@ -5,9 +5,14 @@ import { lacksRack } from '../../../base/racks.ts'
 import { ledPartitions, surveyCluster } from '../../../client/balance/survey.ts'
 import type { BrokerInfo } from '../../../client/cluster-info.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { describeDifferences } from '../../../client/node-settings.ts'
+import {
+  describeDifferences,
+  describeNodeSettings,
+  type NodeDifferences,
+} from '../../../client/node-settings.ts'
 import type { Assigned } from '../../../client/reassignments.ts'
 import { inOrder } from '../../../client/topic-partition.ts'
+import { type Difference, differencesOf } from '../../../config/cluster/differences.ts'
 import { paragraph } from '../../columns.ts'
 import type { ToolContext } from '../context.ts'
 import { done, type Output, table } from './output.ts'
@@ -17,26 +22,48 @@ const MAX_NAMED_TOPICS = 20
 const REPLICAS = 3
 const NOTHING: Output = { json: [], text: () => '' }
 
-/** Shows the cluster-wide settings in which nodes differ. The JSON is null if that is unknown. */
-export async function differingSettings(
+/** Shows the settings and the clocks in which nodes differ. The JSON is null if that is unknown. */
+export async function differingNodes(
   client: KafkaClient,
   brokerIds: Promise<readonly number[]>,
-): Promise<Output> {
+): Promise<{ readonly differingSettings: Output; readonly wrongClocks: Output }> {
+  let wrongClocks: Output = { ...NOTHING, json: null }
   try {
-    const differences = await describeDifferences(client, brokerIds)
-    if (differences.length === 0) return NOTHING
-    const rows = differences.flatMap(({ key, values }) =>
-      values.map(({ value, nodeIds }) => [key, nodeIds.join(), value || 'unset']),
-    )
-    const list = table(['key', 'nodes', 'value'], rows, '')
-    const title = 'Nodes differ in cluster-wide settings. Give them the same values:'
-    return { json: differences, text: (style) => `${style.bold(title)}\n${list.text(style)}` }
+    const found = await describeDifferences(client)
+    wrongClocks = clocksOutput(found)
+    const differences =
+      found.differences ?? differencesOf(await describeNodeSettings(client, await brokerIds))
+    return { differingSettings: settingsOutput(differences), wrongClocks }
   } catch (error) {
     const reason = reasonOf(error)
     if (reason === undefined) throw error
-    if ((await brokerIds).length < 2) return { ...NOTHING, json: null }
-    return done(`The settings of the nodes were not compared: ${reason}`, null)
+    const unknown = done(`The settings of the nodes were not compared: ${reason}`, null)
+    return {
+      differingSettings: (await brokerIds).length < 2 ? { ...NOTHING, json: null } : unknown,
+      wrongClocks,
+    }
   }
+}
+
+function settingsOutput(differences: readonly Difference[]): Output {
+  if (differences.length === 0) return NOTHING
+  const rows = differences.flatMap(({ key, values }) =>
+    values.map(({ value, nodeIds }) => [key, nodeIds.join(), value || 'unset']),
+  )
+  const list = table(['key', 'nodes', 'value'], rows, '')
+  const title = 'Nodes differ in cluster-wide settings. Give them the same values:'
+  return { json: differences, text: (style) => `${style.bold(title)}\n${list.text(style)}` }
+}
+
+function clocksOutput({ wrongClocks }: NodeDifferences): Output {
+  if (wrongClocks.length === 0) return NOTHING
+  const lines = wrongClocks.map(({ nodeId, aheadMs }) => {
+    const minutes = countWithNoun(Math.round(Math.abs(aheadMs) / 60_000), 'minute')
+    const how = aheadMs > 0 ? 'ahead, so it deletes nothing by age' : 'behind'
+    return `  node ${nodeId} is ${minutes} ${how}\n`
+  })
+  const title = 'The clocks of the nodes differ. Check NTP:'
+  return { json: wrongClocks, text: (style) => `${style.bold(title)}\n${lines.join('')}` }
 }
 
 /** Names the topics that have only one copy although there are several brokers, with the remedy. */

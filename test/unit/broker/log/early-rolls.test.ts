@@ -174,9 +174,9 @@ it('a full segment of a service is compacted only after a minute', async () => {
   const { log, write, clean } = await created(OWN_TOPICS.queries.name)
   await write(130)
   await clean(59_000)
-  expect([log.segmentCount, log.compaction.cleanedOffset]).toEqual([2, -1])
+  expect([log.segmentCount, log.compaction.cleanerCheckpoint]).toEqual([2, -1])
   await clean(1_000)
-  expect(log.compaction.cleanedOffset).toBe(127)
+  expect(log.compaction.cleanerCheckpoint).toBe(127)
 })
 
 describe('an early roll', () => {
@@ -201,10 +201,10 @@ describe('an early roll', () => {
     await clean()
     await write(29, String)
     await clean(15_000)
-    expect(log.compaction.cleanedOffset).toBe(37)
+    expect(log.compaction.cleanerCheckpoint).toBe(37)
     await write(2, String)
     await clean()
-    expect(log.compaction.cleanedOffset).toBe(68)
+    expect(log.compaction.cleanerCheckpoint).toBe(68)
   })
 
   it('happens once in a backoff of the cleaner', async () => {
@@ -213,9 +213,9 @@ describe('an early roll', () => {
     await clean()
     await write(10)
     await clean(14_000)
-    expect(log.compaction.cleanedOffset).toBe(10)
+    expect(log.compaction.cleanerCheckpoint).toBe(10)
     await clean(1_000)
-    expect(log.compaction.cleanedOffset).toBe(20)
+    expect(log.compaction.cleanerCheckpoint).toBe(20)
   })
 
   it('leaves the records of a service for a minute', async () => {

@@ -223,11 +223,11 @@ it.each([
 })
 
 const DOWN = { isInService: false }
-const says = (relation: string, log = '1', more = {}) => ({
-  report: { ...fetchedLog(log), relation, sinceMs: 110 },
+const says = (relation: string, log = '1', more = {}, deletedEnd = 0) => ({
+  report: { ...fetchedLog(log), relation, deletedEnd, sinceMs: 110 },
   ...more,
 })
-const [WAIT, SERVE] = [{ type: 'wait' }, { type: 'serve' }]
+const [WAIT, SERVE] = [{ type: 'wait' }, { type: 'serve', startLater: [] }]
 const handOver = (brokerId: number) => ({ type: 'hand over', brokerId })
 const record = (...uncompared: number[]) => ({ type: 'record', uncompared })
 
@@ -255,16 +255,16 @@ it.each([
   ['hands over to a node that is starting', 159, [says('longer', '1', DOWN)], handOver(1)],
   ['records a longer log whose node stays away', 160, [says('longer', '1', DOWN)], record(1)],
   [
-    'deletes what a prefix has deleted',
+    'deletes what a former leader is shown to have deleted',
     110,
-    [says('prefix', '-1'), says('prefix', '--1')],
-    { type: 'trim', logStartOffset: 2 },
+    [says('replaced', '-1', {}, 1), says('prefix', '--1')],
+    { type: 'repeat deletion', offset: 1 },
   ],
   [
-    'deletes nothing for other logs',
+    'deletes nothing only because a follower has, and names that follower',
     110,
-    [says('replaced', '-1'), says('prefix', '-1', RECORDED)],
-    SERVE,
+    [says('prefix', '--1'), says('prefix', '-1', RECORDED, 1)],
+    { type: 'serve', startLater: [1] },
   ],
   ['awaits nobody if it is complete', 110, [{}], SERVE, { isComplete: true }],
   [
@@ -299,7 +299,7 @@ describe('the reports of followers', () => {
     const log = {
       ...own,
       config: { 'cleanup.policy': [] },
-      epochIds: { from: () => own.epochs },
+      epochIds: { from: () => own.epochs, ended: () => [] },
       ...ofLog,
     }
     const partition = { ...own, log, leaderEpochStartOffset: log.logEndOffset }

@@ -65,5 +65,5 @@ function followAndTruncate(this: Partition, image: Parameters<Partition['follow'
   const isNew = this.leaderEpoch !== image.leaderEpoch
   follow.call(this, image)
   if (isNew && this.highWatermark >= this.log.logStartOffset)
-    void this.truncation.truncateTo(this.highWatermark)
+    void this.truncation.follow({ type: 'shares up to', offset: this.highWatermark })
 }

@@ -6,7 +6,7 @@ import type { FetchedLog, OwnLog } from '../../../../src/broker/replica/leader/l
 const EPOCHS = ['1', '2', '3']
 const MAX_RECORDS = 4
 
-function epochsOf(log: string) {
+export function epochsOf(log: string) {
   return [...log].flatMap((mark, startOffset) => {
     const epoch = 'abc'.indexOf(mark) + 1 || Number(mark)
     const isFirst = mark !== '-' && mark !== log[startOffset - 1]
@@ -34,7 +34,7 @@ export function sharedLength(one: string, other: string): number {
 }
 
 /** Returns all logs of up to three epochs and four records. */
-function allLogs(): string[] {
+export function allLogs(): string[] {
   const logs = ['']
   for (const log of logs) {
     const epochs = EPOCHS.filter((epoch) => log.length < MAX_RECORDS && epoch >= log.slice(-1))
@@ -44,7 +44,7 @@ function allLogs(): string[] {
 }
 
 /** Reports whether two logs can be of one history, in which each epoch has one beginning. */
-function areRelated(one: string, other: string): boolean {
+export function areRelated(one: string, other: string): boolean {
   const shared = EPOCHS.filter((epoch) => one.includes(epoch) && other.includes(epoch))
   return shared.every((epoch) => sharedLength(one, other) > one.indexOf(epoch))
 }
