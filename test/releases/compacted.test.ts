@@ -6,17 +6,19 @@ import { OttlaProcess } from '../unit/cli/process.ts'
 import { extract } from './archives.ts'
 import { SERVE, summaryOf } from './compacted.ts'
 
-it('format 14 opens with what compaction and a deletion have removed', async () => {
+it.each([14, 15])('format %i opens with what compaction and a deletion have removed', async (format) => {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  extract('format-14', 'compacted', folder)
+  extract(`format-${format}`, 'compacted', folder)
   const removed = () => ({
     compaction: summaryOf(folder, 'state')?.compaction,
     deletedEpochs: summaryOf(folder, 'trimmed')?.deletedEpochs,
+    deletion: summaryOf(folder, 'trimmed')?.deletion,
   })
   const before = removed()
   expect(before.compaction?.droppedOffset).toBeGreaterThan(2)
   expect(before.deletedEpochs).toMatchObject([{ endOffset: 1 }])
+  expect(before.deletion).toEqual(format === 14 ? undefined : before.deletedEpochs[0])
 
   const node = new OttlaProcess([...SERVE, '-p', '0', '--set', 'log.cleaner.enable=false'], folder)
   const { addresses } = await node.ready()

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
@@ -65,6 +65,19 @@ it("a joined node has the cluster's values, also if it starts first, unless it g
   await again.prints(/"num.partitions=3".*settings taken over from the cluster/)
   await Promise.all([first().ready(), again.ready()])
   expect(await differing()).toMatchObject({ cluster: { brokers: 2 }, differingSettings: [] })
+})
+
+it('a wrong clock shows in the log, in the metrics and in cluster info', async () => {
+  const { first, joining, ottla } = await twoNodes()
+  const [shim, metricsPort] = [join(folder, 'ahead.cjs'), await freePort()]
+  writeFileSync(shim, 'const { now } = Date; Date.now = () => now() + 7_200_000')
+  const words = `serve ${joining} --set ottla.metrics.port=${metricsPort}`.split(' ')
+  const nodes = [first(), new OttlaProcess(words, folder, { NODE_OPTIONS: `--require "${shim}"` })]
+  running.push(nodes[1])
+  await Promise.all(nodes.map((node) => node.prints(/"aheadSeconds":7\d{3},.*the clock of a node differs/)))
+  const metrics = async () => (await fetch(`http://${HOST}:${metricsPort}/metrics`)).text()
+  await expect.poll(metrics).toContain('ottla_wrong_clocks 1\n')
+  expect((await ottla('cluster info')).stdout).toMatch(/node \d+ is 120 minutes ahead, so it deletes nothing by age/)
 })
 
 it('a node that joins a cluster which is not joinable stays a broker, also without --join', async () => {
