@@ -9,7 +9,11 @@ import { SimInternet } from '../../../sim/network.ts'
 import { World } from '../../../sim/world.ts'
 
 const TIMEOUT_MS = 500
-const resource = (resourceName: string) => ({ resourceType: 4, resourceName, configurationKeys: null })
+const resource = (resourceName: string) => ({
+  resourceType: 4,
+  resourceName,
+  configurationKeys: null,
+})
 
 /** Returns a function that asks a broker for its configs, over 80 kbit/s in each direction. */
 async function slowPeer() {
@@ -20,11 +24,20 @@ async function slowPeer() {
   internet.narrow('peer', 'broker', new Link(world, 0.08))
   const machine = { clock: new SimClock(world, 'peer'), network: internet.networkOf('peer') }
   const config = BrokerConfig.of({})
-  const peer = new Peers({ ...machine, logger: quietLogger, config, clusterId: '', nodeId: 2 }).to(address)
+  const peer = new Peers({ ...machine, logger: quietLogger, config, clusterId: '', nodeId: 2 }).to(
+    address,
+  )
   const ask = async (resources, onBytes = () => {}) => {
     const startMs = world.nowMs
     const asking = peer.request('DescribeConfigs', 4, { resources }, TIMEOUT_MS, onBytes)
-    const outcome = await world.finish(asking.then(() => 'answered', ({ code }) => code), 60_000, 'an end')
+    const outcome = await world.finish(
+      asking.then(
+        () => 'answered',
+        ({ code }) => code,
+      ),
+      60_000,
+      'an end',
+    )
     return { outcome, tookMs: world.nowMs - startMs }
   }
   return { world, internet, ask }
@@ -38,7 +51,9 @@ it('a response may take longer than the timeout while its bytes arrive', async (
 
 it('a request may take longer while its bytes leave', async () => {
   const { ask } = await slowPeer()
-  const { outcome, tookMs } = await ask([{ ...resource('1'), configurationKeys: ['k'.repeat(20_000)] }])
+  const { outcome, tookMs } = await ask([
+    { ...resource('1'), configurationKeys: ['k'.repeat(20_000)] },
+  ])
   expect([outcome, tookMs > 3 * TIMEOUT_MS]).toEqual(['answered', true])
 })
 
@@ -52,7 +67,13 @@ it('the timeout counts from the last byte of a response that stops', async () =>
 it('only a large response counts as a sign of life, since a refusal may come in parts too', async () => {
   const { ask } = await slowPeer()
   let signs = 0
-  await ask([{ ...resource('1'), configurationKeys: ['node.id'] }, ...['x', 'y', 'z', 'w', 'v', 'u'].map(resource)], () => signs++)
+  await ask(
+    [
+      { ...resource('1'), configurationKeys: ['node.id'] },
+      ...['x', 'y', 'z', 'w', 'v', 'u'].map(resource),
+    ],
+    () => signs++,
+  )
   expect(signs).toBe(0)
   await ask([resource('1')], () => signs++)
   expect(signs).toBeGreaterThan(0)

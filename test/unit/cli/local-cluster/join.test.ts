@@ -74,10 +74,14 @@ it('a wrong clock shows in the log, in the metrics and in cluster info', async (
   const words = `serve ${joining} --set ottla.metrics.port=${metricsPort}`.split(' ')
   const nodes = [first(), new OttlaProcess(words, folder, { NODE_OPTIONS: `--require "${shim}"` })]
   running.push(nodes[1])
-  await Promise.all(nodes.map((node) => node.prints(/"aheadSeconds":7\d{3},.*the clock of a node differs/)))
+  await Promise.all(
+    nodes.map((node) => node.prints(/"aheadSeconds":7\d{3},.*the clock of a node differs/)),
+  )
   const metrics = async () => (await fetch(`http://${HOST}:${metricsPort}/metrics`)).text()
   await expect.poll(metrics).toContain('ottla_wrong_clocks 1\n')
-  expect((await ottla('cluster info')).stdout).toMatch(/node \d+ is 120 minutes ahead, so it deletes nothing by age/)
+  expect((await ottla('cluster info')).stdout).toMatch(
+    /node \d+ is 120 minutes ahead, so it deletes nothing by age/,
+  )
 })
 
 it('a node that joins a cluster which is not joinable stays a broker, also without --join', async () => {
