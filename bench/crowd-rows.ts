@@ -55,8 +55,7 @@ export const crowdRows: readonly CrowdRow[] = [
     name: 'crowd-outages',
     nodes: 3,
     settings: { 'min.insync.replicas': '2' },
-    measure: ({ cluster, client, scale }) =>
-      longestWaits(cluster, client, Math.round(5_000 * scale)),
+    measure: ({ cluster, client, scale }) => longestWaits(cluster, client, 5_000 * scale),
   },
 ]
 

@@ -5,20 +5,23 @@ import { goProgram } from '../compat-tests/runner/toolchains.ts'
 import { until } from '../compat-tests/servers/until.ts'
 import type { KafkaClient } from '../src/client/kafka-client.ts'
 import type { Cluster } from './contenders.ts'
-import { areServed, createTopics, LIMIT_MS } from './crowd.ts'
+import { areServed, createTopics, LIMIT_MS, topicNames } from './crowd.ts'
 import { pause } from './measuring.ts'
 
-const TOPIC = 'written'
-/** The producer writes to each partition several times in this span. */
-const SETTLE_MS = 3_000
+const PREFIX = 'written-'
+const TOPIC_PARTITIONS = 50
+/** The producer writes to each partition in this span. */
+const SETTLE_MS = 6_000
 
 /** Resolves to the longest waits of a producer that writes to all partitions, by their titles. */
-export async function longestWaits(cluster: Cluster, client: KafkaClient, partitions: number) {
-  await createTopics(client, [TOPIC], partitions)
+export async function longestWaits(cluster: Cluster, client: KafkaClient, wanted: number) {
+  const topics = topicNames(PREFIX, Math.ceil(wanted / TOPIC_PARTITIONS))
+  const partitions = topics.length * TOPIC_PARTITIONS
+  await createTopics(client, topics, TOPIC_PARTITIONS)
   const program = goProgram('bench', '../bench/clients/franz-go')
   const producer = spawn(
     program,
-    ['steady', cluster.address, TOPIC, '0', '0', '-recordBytes=100'],
+    ['steady', cluster.address, PREFIX, '0', '0', '-recordBytes=100'],
     {
       stdio: ['pipe', 'pipe', 'inherit'],
     },
@@ -33,7 +36,7 @@ export async function longestWaits(cluster: Cluster, client: KafkaClient, partit
     return Number(line.value)
   }
   const isWhole = async () =>
-    (await client.nodes()).length === cluster.nodes.length && areServed(client, [TOPIC])
+    (await client.nodes()).length === cluster.nodes.length && areServed(client, topics)
   /** The wait in the return of a node counts for no outage. */
   const during = async (outage: () => Promise<unknown>, repair = async () => {}) => {
     await until('all is in sync', () => isWhole().catch(() => false), LIMIT_MS, 1_000)

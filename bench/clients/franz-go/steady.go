@@ -4,46 +4,59 @@ import (
 	"bufio"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const ticksPerRound = 50
+const (
+	round         = 5 * time.Second
+	ticksPerRound = 250
+)
 
-// steady writes a record to each partition every second, until its input ends. For each line of
-// input it waits until all records so far are acknowledged, and prints the longest wait in seconds
-// since the last line. A record that is lost or repeated shows in the offsets of later ones.
+// steady writes a record in each round to each partition of the new topics whose names begin with
+// TOPIC, until its input ends. For each line of input it waits until all records so far are
+// acknowledged, and prints the longest wait in seconds since the last line. A record that is lost or
+// repeated shows in the offsets of later ones.
 func steady() figures {
-	next := endOffsets()
-	// The pause between attempts is that of Java and librdkafka.
-	producer := connect(kgo.MaxBufferedRecords(1<<22), kgo.RetryBackoffFn(func(int) time.Duration {
+	// The pause between attempts is that of Java and librdkafka. They also retry if a node ends before
+	// its first response, which franz-go takes for a lack of TLS.
+	producer := connect(kgo.MaxBufferedRecords(1<<22), kgo.AlwaysRetryEOF(), kgo.RetryBackoffFn(func(int) time.Duration {
 		return 100 * time.Millisecond
 	}))
+	var places []kadm.PartitionDetail
+	must(kadm.NewClient(producer).ListTopics(ctx)).EachPartition(func(each kadm.PartitionDetail) {
+		if strings.HasPrefix(each.Topic, topic) {
+			places = append(places, each)
+		}
+	})
 	var lock sync.Mutex
 	var longest time.Duration
 	pending := new(sync.WaitGroup)
-	send := func(partition int) {
+	send := func(place kadm.PartitionDetail, number int) {
 		lock.Lock()
 		own, began := pending, time.Now()
 		own.Add(1)
 		lock.Unlock()
-		producer.Produce(ctx, numbered(partition, next[partition]), func(record *kgo.Record, err error) {
+		record := numbered(int(place.Partition), int64(number))
+		record.Topic = place.Topic
+		producer.Produce(ctx, record, func(record *kgo.Record, err error) {
 			checkOffset(record, err)
 			lock.Lock()
 			longest = max(longest, time.Since(began))
 			lock.Unlock()
 			own.Done()
 		})
-		next[partition]++
 	}
 	go func() {
-		ticks := time.Tick(time.Second / ticksPerRound)
+		ticks := time.Tick(round / ticksPerRound)
 		for tick := 0; ; tick++ {
 			<-ticks
-			for partition := tick % ticksPerRound; partition < len(next); partition += ticksPerRound {
-				send(partition)
+			for at := tick % ticksPerRound; at < len(places); at += ticksPerRound {
+				send(places[at], tick/ticksPerRound)
 			}
 		}
 	}()
