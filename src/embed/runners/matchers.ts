@@ -106,10 +106,10 @@ const implementations: Implementations = {
       const waiting = broker.waitForRecords(topic, { timeoutMs, count, where, ...reading })
       const watching = verdictOf(waiting, this.isNot)
       const idle = async () => {
-        // What is found at once needs no wait. A longer look runs beside the wait.
         if (!this.isNot || options.timeoutMs === 0) return
-        if (timeoutMs === 0 && (await watching).pass) return
-        await awaitIdle(broker, optionsIn(others, WAIT_FOR_IDLE), timeoutMs)
+        const look = () => broker.waitForRecords(topic, { timeoutMs: 0, count, where, ...reading })
+        const isFound = async () => (await verdictOf(look(), true)).pass
+        await awaitIdle(broker, { ...optionsIn(others, WAIT_FOR_IDLE), timeoutMs }, isFound)
       }
       const ending = Promise.allSettled([idle()])
       const verdict = await watching
@@ -201,14 +201,19 @@ function optionsIn<Given extends object, Kinds extends object>(given: Given, kin
 }
 
 /** A test may hold a transaction open, to show that nobody gets its records. That only warns. */
-async function awaitIdle(broker: TestIsolation, options: WaitForIdleOptions, leastMs: number) {
+async function awaitIdle(
+  broker: TestIsolation,
+  options: WaitForIdleOptions,
+  isFound: () => Promise<boolean>,
+) {
+  if (await isFound()) return
   const first = await verdictOf(broker.waitForIdle({ ...options, timeoutMs: TIMEOUT_MS }), true)
-  if (first.pass) return
+  if (first.pass || (await isFound())) return
   const [, ...reasons] = first.message().split('\n')
   if (reasons.every((line) => line.startsWith(OPEN_TRANSACTION))) {
     return warn(`not.toReceiveRecord has stopped waiting, although ${reasons.join(', and ')}`)
   }
-  const timeoutMs = Math.max(COMMIT_TIMEOUT_MS, leastMs) - TIMEOUT_MS
+  const timeoutMs = Math.max(COMMIT_TIMEOUT_MS, options.timeoutMs ?? 0) - TIMEOUT_MS
   await broker.waitForIdle({ ...options, timeoutMs })
 }
 

@@ -2,7 +2,9 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { connectBroker, startCluster } from '../../../src/embed/index.ts'
 import { OPEN_ADMIN_PORT } from '../../../src/embed/open-admin-port.ts'
 import { matchers } from '../../../src/embed/runners/matchers.ts'
+import { clusterClient } from '../../cluster-client.ts'
 import { connected } from '../../connected.ts'
+import { ShareConsumer } from '../../share-consumer.ts'
 import { billing, clientOf, PATIENT, started, warnings } from '../../unit/embed/billing.ts'
 
 expect.extend(matchers)
@@ -56,6 +58,23 @@ describe('waitForIdle', () => {
     await expect(broker.waitForIdle(AT_ONCE)).rejects.toThrow(GONE)
     await expect(broker.waitForIdle({ waitForCommits: false, ...AT_ONCE })).rejects.toThrow(GONE)
   })
+
+  it.each(['accept', 'release'] as const)(
+    'knows a share consumer that goes after %s',
+    async (type) => {
+      const broker = await started()
+      const client = await clusterClient(broker.bootstrapServers)
+      onTestFinished(() => client.close())
+      const consumer = new ShareConsumer(client, { groupId: 'billing', topics: ['orders'] })
+      const getting = consumer.next(PATIENT.timeoutMs)
+      await broker.waitForConsumer('orders', PATIENT)
+      await broker.produce('orders', ['gift'])
+      await consumer.acknowledge((await getting)[0]!, type)
+      await consumer.close()
+      const ending = broker.waitForIdle(AT_ONCE).then(() => 'idle', String)
+      expect(await ending).toContain(type === 'accept' ? 'idle' : GONE)
+    },
+  )
 
   it('does not blame a group that stopped before the record, though another has its client id', async () => {
     const [broker, warned] = [await started(), warnings()]

@@ -22,6 +22,6 @@ class GiftTest {
     ottla.waitForConsumer("orders", Duration.ofSeconds(30));
     kafka.send("orders", "gift-1", "0").join();
     ottla.waitForIdle(Duration.ofSeconds(30));
-    assertEquals("[]", ottla.get("/topics/invoices/records"));
+    assertEquals("[]", ottla.get("/topics/invoices/records").strip());
   }
 }
