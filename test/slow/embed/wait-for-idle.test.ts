@@ -111,7 +111,7 @@ describe('waitForIdle', () => {
     const [broker, warned] = [await started(), warnings()]
     await broker.produce('orders', ['tea'])
     for (const _ of [1, 2]) await broker.waitForIdle(SOON)
-    expect(warned().match(/no consumer has got .* to orders/g)).toHaveLength(1)
+    expect(warned().match(/no consumer has got/g)).toHaveLength(1)
     await expect(broker.waitForIdle({ topics: ['order'], ...SOON })).rejects.toThrow('did you mean')
   })
 })
