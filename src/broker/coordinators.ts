@@ -28,28 +28,27 @@ export function makeCoordinators(
   const persisters = new BrokerPeers(brokerAt)
   const leaders = new BrokerPeers(brokerAt)
   const coordinators = new BrokerPeers(brokerAt)
-  const shareCoordinator = new ShareCoordinator({
+  const internalTopics = controller.topics
+  const ofCoordinators = {
     clock,
-    logger: logger.child({ room: 'share' }),
+    retryClock: clusterClock,
     config,
     metadata,
-    store: new InternalTopicStore(SHARE_STATE_TOPIC, replicas, clock),
     brokerId,
-    internalTopics: controller.topics,
+    internalTopics,
+  }
+  const shareCoordinator = new ShareCoordinator({
+    ...ofCoordinators,
+    logger: logger.child({ room: 'share' }),
+    store: new InternalTopicStore(SHARE_STATE_TOPIC, replicas, clock),
     persister: (id) => persisters.to(id),
-    retryClock: clusterClock,
   })
   const groups = new GroupCoordinator({
-    clock,
+    ...ofCoordinators,
     random,
     logger: logger.child({ room: 'group' }),
-    config,
-    metadata,
     store: new InternalTopicStore(OFFSETS_TOPIC, replicas, clock),
-    brokerId,
-    internalTopics: controller.topics,
     shareCoordinator,
-    retryClock: clusterClock,
     expiryTimeMs,
   })
   const partitionLeaders = new PartitionLeaders({
@@ -86,15 +85,10 @@ export function makeCoordinators(
     () => metadata.current.brokers.get(brokerId)?.brokerEpoch ?? -1,
   )
   const transactions = new TransactionCoordinator({
-    clock,
-    retryClock: clusterClock,
+    ...ofCoordinators,
     expiryTimeMs,
     logger: logger.child({ room: 'txn' }),
-    config,
-    metadata,
     store: new InternalTopicStore(TRANSACTIONS_TOPIC, replicas, clock),
-    brokerId,
-    internalTopics: controller.topics,
     producerIds: controller,
     destination: new ClusterMarkers({ brokerId, metadata, local: localMarkers, others }),
     transactionVersion: () => controller.finalizedFeatures().levels.get('transaction.version') ?? 0,

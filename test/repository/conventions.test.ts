@@ -160,7 +160,7 @@ describe('conventions', () => {
       'batch-walk.ts walk': 75,
       'broker-context.ts makeBrokerContext': 95,
       'calls.ts compileCall': 73,
-      'coordinators.ts makeCoordinators': 91,
+      'coordinators.ts makeCoordinators': 88,
       'editor.tsx Editor': 79,
       'fan-out.ts startFanOut': 79,
       'metadata-delta.ts replay': 99,

@@ -13,6 +13,8 @@ it('only the client and the mirror build Fetch requests outside the broker', () 
     'src/client/fetcher.ts',
     // It needs sessions and leader epochs.
     'src/mirror/fetcher.ts',
+    // It reads only the batches with which the copies end.
+    'src/mirror/last-batches.ts',
   ])
 })
 

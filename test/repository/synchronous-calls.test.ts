@@ -27,6 +27,7 @@ const REMAINING: Record<string, Record<string, string>> = {
     'log/recovery/kept-files.ts': 'list rename',
     'log/recovery/segment-gaps.ts': 'close open',
     'log/wal/reader.ts': 'close open readSync sizeBytes',
+    'log/wal/revocations.ts': 'readWhole',
     'quorum/first-records.ts': 'makeDirectory readWhole',
     'quorum/log-origin.ts': 'readWhole',
     'quorum/quorum-state.ts': 'readWhole',

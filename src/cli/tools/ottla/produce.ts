@@ -75,6 +75,11 @@ export const command: ClientCommand = {
   },
 }
 
+function storedAt(topic: string, stored: { count: number; offset: number }): Output {
+  const sent = `sent ${countWithNoun(stored.count, 'record')} to ${topic}`
+  return done(`${sent}; the key is at offset ${stored.offset}`, { topic, ...stored })
+}
+
 async function produce(
   client: KafkaClient,
   options: ParsedOptions,
@@ -123,8 +128,7 @@ async function produce(
         throw withExitCode(error, error)
       })
       .finally(() => progress.clear())
-    const sent = `sent ${countWithNoun(stored.count, 'record')} to ${topic}`
-    return done(`${sent}; the key is at offset ${stored.offset}`, { topic, ...stored })
+    return storedAt(topic, stored)
   }
   let fault: unknown
   try {
