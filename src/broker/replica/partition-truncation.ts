@@ -1,9 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
-import { DiskError } from '../../env/env.ts'
-import type { EpochId } from '../log/checkpoints/epoch-ids.ts'
-import { CopyReason, epochBeforeOffset, hasRecordBefore } from '../log/compaction-bounds.ts'
+import { LogCopies } from '../log/deletion/log-copies.ts'
 import type { CopyKind } from '../log/deletion/truncated-records.ts'
 import type { Log } from '../log/log.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
@@ -26,26 +24,8 @@ interface Follower {
   followHighWatermark(offset: number): void
 }
 
-const LOST =
-  'the leader lacks records that may have been acknowledged; they are set aside; see docs/operating/recovery.md'
-const UNCONFIRMED =
-  'the leader lacks records that are not known to be acknowledged; they are set aside; see docs/operating/recovery.md'
 const BRANCHES =
   'this replica leads with a part of a compacted log, and may lack keys that others have; see docs/operating/recovery.md'
-
-const REASONS = new Map<CopyReason, string>([
-  [CopyReason.DROPPED, 'it ends before tombstones or markers that the leader has removed'],
-  [CopyReason.REQUIRED, 'it lacks records, and the leader lacks those that had replaced them'],
-  [CopyReason.BRANCH, 'a leader has gone on with a part of a compacted log'],
-])
-
-/** A log that was given up to be copied again, and that the new one should end up containing. */
-interface ReplacedLog {
-  readonly folder: string
-  readonly endOffset: number
-  readonly lastEpoch: EpochId
-  readonly branchId: number
-}
 
 /** Carries out `followerPlan` on the log of one replica, and takes its high watermark along. */
 export class PartitionTruncation {
@@ -54,13 +34,14 @@ export class PartitionTruncation {
   /** See `FollowerStanding` for these two. */
   #owedCopy: CopyKind | undefined
   #acknowledgedEnd = 0
-  #replaced: ReplacedLog[] = []
+  readonly #copies: LogCopies
   readonly #replication: Replication
   readonly #partition: Follower
 
   constructor(replication: Replication, partition: Follower) {
     this.#replication = replication
     this.#partition = partition
+    this.#copies = new LogCopies(replication)
   }
 
   /** Called if the log is from a history that the cluster may lack, or makes way as leader. */
@@ -83,13 +64,7 @@ export class PartitionTruncation {
   /** Forgives the owed copy, and removes the former logs that this one now contains. */
   #settleCopies(): void {
     this.#owedCopy = undefined
-    if (this.#replaced.length === 0) return
-    const { log } = this.#partition
-    this.#settleReplaced(
-      ({ endOffset, lastEpoch, branchId }) =>
-        branchId !== log.compaction.bounds.current.branchId ||
-        !hasRecordBefore(log, endOffset, lastEpoch),
-    )
+    this.#copies.settle(this.#partition.log)
   }
 
   /** Called when this replica leads, and compares its log with no other. */
@@ -105,21 +80,7 @@ export class PartitionTruncation {
 
   /** Called when the replica closes. Temporary copies are left to the operator. */
   end(): void {
-    this.#settleReplaced(() => true)
-  }
-
-  #settleReplaced(isNeeded: (replaced: ReplacedLog) => boolean): void {
-    const { truncated, logger } = this.#replication
-    const { topic, index: partition } = this.#partition
-    for (const replaced of this.#replaced.splice(0)) {
-      const { folder } = replaced
-      const stays = isNeeded(replaced)
-      if (stays) logger.warn({ topic, partition, folder }, UNCONFIRMED)
-      truncated.settle(folder, stays).catch((error: unknown) => {
-        if (!(error instanceof DiskError)) throw error
-        logger.warn({ folder, reason: error.message }, 'a copy of a log could not be removed')
-      })
-    }
+    this.#copies.settle(this.#partition.log, false)
   }
 
   /** Stores the log's `CompactionBounds`. The partition is not fetched meanwhile. */
@@ -159,7 +120,11 @@ export class PartitionTruncation {
     const isSafe = !plan.isLoss || plan.setAside || mayLose || partition.log.sizeBytes === 0
     assert(Boolean(isSafe), 'committed records are set aside before they are removed')
     this.#report(answer, plan)
-    if (plan.setAside !== undefined) await this.#setAside(plan.setAside, answer)
+    if (plan.setAside !== undefined) {
+      const { leaderId, leaderEpoch } = partition
+      await partition.untilDone(this.#copies.make(partition.log, plan.setAside, leaderId))
+      await this.#mayChange(leaderEpoch)
+    }
     if (plan.isLoss) this.#giveUpCommitted(offset)
     else if (offset < partition.highWatermark) partition.lowerHighWatermark(offset)
     this.#acknowledgedEnd = action === 'restart' ? 0 : Math.min(this.#acknowledgedEnd, offset)
@@ -207,36 +172,6 @@ export class PartitionTruncation {
       logger.debug({ leaderEpoch, diverging, ...fields }, 'log truncated')
       events.add('info', this.#partition, { leaderId }, 'logs truncated to match their leader')
     }
-  }
-
-  /** Makes the copy. Throws if the replica has another role by then. */
-  async #setAside(
-    { from: offset, kind }: NonNullable<FollowerPlan['setAside']>,
-    answer: LeaderAnswer,
-  ): Promise<void> {
-    const { topic, index: partition, log, leaderId, leaderEpoch } = this.#partition
-    const { truncated, logger } = this.#replication
-    const { logEndOffset: endOffset } = log
-    const lasting = kind === 'temporary' ? undefined : kind
-    const copying =
-      answer.type === 'copy again' || lasting === undefined
-        ? truncated.setAsideWhole(log, lasting)
-        : truncated.setAside(log, offset, lasting)
-    const reporting = copying.then((folder) => {
-      const fields = { topic, partition, offset, logEndOffset: endOffset, leaderId, folder }
-      const reason = answer.type === 'copy again' ? REASONS.get(answer.reason) : undefined
-      if (reason) logger.warn({ ...fields, reason }, 'a compacted log is copied again')
-      if (folder === undefined) return
-      if (kind === 'truncated') logger.error(fields, LOST)
-      else if (kind === 'unconfirmed') logger.warn(fields, UNCONFIRMED)
-      else {
-        const lastEpoch = epochBeforeOffset(log, endOffset)
-        const { branchId } = log.compaction.bounds.current
-        this.#replaced.push({ folder, endOffset, lastEpoch, branchId })
-      }
-    })
-    await this.#partition.untilDone(reporting)
-    await this.#mayChange(leaderEpoch)
   }
 
   /** Lowers the high watermark, which only an unclean election or a damaged log makes necessary. */

@@ -5,6 +5,7 @@ import {
   SHARED_END_IN_DOUBT,
 } from '../../log/checkpoints/epoch-ids.ts'
 import { CopyReason } from '../../log/compaction-bounds.ts'
+import type { SetAside } from '../../log/deletion/log-copies.ts'
 import type { CopyKind } from '../../log/deletion/truncated-records.ts'
 
 // `docs/internals/replication.md` gives the reasons for these rules.
@@ -51,8 +52,7 @@ export interface FollowerPlan {
   /** `delete` removes all below `offset`, `truncate` all from it on, and `restart` all records. */
   readonly action: 'keep' | 'delete' | 'truncate' | 'restart'
   readonly offset: number
-  /** What is copied first. A `temporary` copy goes once the new log has taken its place. */
-  readonly setAside?: { readonly from: number; readonly kind: CopyKind | 'temporary' } | undefined
+  readonly setAside?: SetAside | undefined
   /** True if the leader lacks records that this replica has seen committed. */
   readonly isLoss: boolean
   readonly owedCopy: CopyKind | undefined
@@ -74,7 +74,8 @@ export function followerPlan(
   if (answer.type === 'copy again') {
     const lostKind = standing.allowsUncleanElections ? 'unconfirmed' : 'truncated'
     const kind = answer.reason === CopyReason.BRANCH ? lostKind : 'temporary'
-    return { action: 'restart', offset, setAside: { from: 0, kind }, isLoss: false, owedCopy }
+    const setAside = { from: 0, kind, reason: answer.reason } as const
+    return { action: 'restart', offset, setAside, isLoss: false, owedCopy }
   }
   if (answer.type === 'out of range') return startOver(log, offset, answer.sharedEnd, standing)
   if (answer.type === 'goes on at') return cut(log, 'restart', offset, standing)
@@ -143,7 +144,7 @@ function copyFrom(
   log: FollowerLog,
   from: number,
   { owedCopy, isUncompared, acknowledgedEnd, allowsUncleanElections }: FollowerStanding,
-): FollowerPlan['setAside'] {
+): SetAside | undefined {
   if (!log.hasBatches || from >= log.logEndOffset) return undefined
   if (allowsUncleanElections) {
     // These records have replaced others, so the whole log is about to be given up.
