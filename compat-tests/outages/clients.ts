@@ -195,7 +195,6 @@ async function webhook(): Promise<Client> {
     // A receiver has no state that a sender could see.
     snapshot: async () => async () => requests.splice(0),
     afterRestore: { moves: ['next'] },
-    hasOwnTimeout: true,
   }
 }
 

@@ -16,8 +16,6 @@ export interface Client {
   snapshot(): Promise<() => Promise<unknown>>
   /** After a restore: a notice, or the items that are moved. `lost` was moved before it. */
   readonly afterRestore: { readonly notice?: RegExp; readonly moves: readonly ('lost' | 'next')[] }
-  /** Set if an item that takes long is given up by a timeout that users choose. */
-  readonly hasOwnTimeout?: true
 }
 
 /** With this rate, the large item takes longer than any timeout for an answer. */
@@ -99,7 +97,7 @@ export const FAULTS: Readonly<Record<string, (trial: Trial, relay: Relay) => Pro
     relay.bytesPerSecond = LARGE_BYTES / SLOW_SECONDS
     const id = await trial.send(LARGE_BYTES)
     // An attempt that is cut begins anew, and so would never end.
-    await (trial.client.hasOwnTimeout ? outage(trial, id) : trial.moved(id, 2_000 * SLOW_SECONDS))
+    await trial.moved(id, 2_000 * SLOW_SECONDS)
   },
   async restored(trial, relay) {
     const { client } = trial

@@ -5,8 +5,11 @@ import type { OutgoingHttp } from '../../env/env.ts'
 import { type Outcome, post } from '../push/post.ts'
 import { contentOf } from './content.ts'
 import type { WebhookContext } from './context.ts'
+import { DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS } from './settings.ts'
 import { signatures, signingKey } from './signature.ts'
 import { type Subscription, webhookIdOf } from './subscription.ts'
+
+const SLOWEST_BYTES_PER_SECOND = 4_096
 
 export interface Message {
   readonly record: ReceivedRecord
@@ -39,7 +42,15 @@ export function attempt(
   const machine = client.world.clock
   const { headers, body } = signed(receiver, message, machine.now(), clock.now())
   const { url, subscription } = receiver
-  return post({ clock, machine, http }, { url, headers, body, timeoutMs: subscription.timeoutMs })
+  const timeoutMs = timeoutOf(subscription, body)
+  return post({ clock, machine, http }, { url, headers, body, timeoutMs })
+}
+
+/** The default timeout grows for a large body on a slow link. Any other is the user's choice. */
+function timeoutOf({ timeoutMs }: Subscription, body: Buffer): number {
+  if (timeoutMs !== DEFAULT_TIMEOUT_MS) return timeoutMs
+  const uploadMs = Math.ceil((1_000 * body.length) / SLOWEST_BYTES_PER_SECOND)
+  return Math.min(Math.max(timeoutMs, uploadMs), MAX_TIMEOUT_MS)
 }
 
 /** Builds a signed request. Its timestamp is `realMs`, since receivers check it by their clocks. */

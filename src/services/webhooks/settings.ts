@@ -61,6 +61,7 @@ export const MAX_CONCURRENCY = 1_000
 export const MAX_ATTEMPTS = 10_000
 export const MAX_DELAYS = 100
 export const MAX_DELAY_MS = 30 * DAY_MS
+export const DEFAULT_TIMEOUT_MS = 15_000
 export const MAX_TIMEOUT_MS = 5 * MINUTE_MS
 export const NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,99}$/
 
@@ -79,7 +80,7 @@ export function settingsOfNew(creation: Creation): Settings {
     orderedByKey: false,
     retryDelaysMs,
     maxAttempts: retryDelaysMs.length + 1,
-    timeoutMs: 15_000,
+    timeoutMs: DEFAULT_TIMEOUT_MS,
     deadLetterTopic: `dlq.webhooks.${name}`,
     payload: 'json',
     cloudEvents: false,
