@@ -28,9 +28,9 @@ export async function statementChecks(): Promise<Record<string, () => Promise<vo
   const [server, other] = [await serverWithTls(), await startPostgres({ fsync: 'off' })]
   const pooler = await startPgBouncer(server, 'transaction')
   let count = 0
-  const open = async (ports: number | number[], query = '') => {
+  const open = async (ports: number | number[], query = '', database = 'postgres') => {
     const hosts = [ports].flat().map((port) => `${server.host}:${port}`)
-    const url = `postgresql://${server.user}:${server.password}@${hosts}/postgres?${query}`
+    const url = `postgresql://${server.user}:${server.password}@${hosts}/${database}?${query}`
     const told: (string | null)[] = []
     const context = {
       name: `check ${++count}`,
@@ -65,10 +65,11 @@ export async function statementChecks(): Promise<Record<string, () => Promise<vo
 
     async 'a long statement is not cut while the pool is full'() {
       await server.query(`create role crowd login password 'p'`)
-      const login = 'user=crowd&password=p&sslmode=disable'
-      const connections = []
-      // PgBouncer's pools have 20 connections.
-      while (connections.length < 20) connections.push(await open(pooler.port, login))
+      const connections = [
+        await open(pooler.port, 'user=crowd&password=p&sslmode=disable', 'alias'),
+      ]
+      // These fill the pool in which PgBouncer looks up the password of that role.
+      while (connections.length <= 20) connections.push(await open(pooler.port, '', 'alias'))
       await Promise.all(connections.map((connection) => connection.query(LONG)))
     },
 
