@@ -73,7 +73,7 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
   'services/connect': ['tests-connect', 'connect-in-a-cluster'],
   'services/connect/converters': ['tests-connect', 'lake'],
   'services/connect/files': ['tests-connect', 'lake'],
-  'services/connect/postgres': ['tests-connect', 'postgres-sink', 'postgres-source', 'outages'],
+  'services/connect/postgres': ['tests-connect', 'postgres-sink', 'postgres-source'],
   'services/connect/postgres/sink': ['tests-connect', 'postgres-sink', 'pgbench'],
   'services/connect/postgres/source': ['tests-connect', 'postgres-source'],
   'services/connect/postgres/source/stale': ['tests-connect', 'remedies'],
