@@ -87,7 +87,7 @@ export const SETS = {
       'services/sql': 'changing-json,other-dialects',
       'services/sql/adhoc': 'columns,pruning',
       'services/sql/continuous':
-        'advice,change-events,check,clocks,csv,exact-results,guarantees,operators,quotients,records,stored-state,whole-tables,windows',
+        'advice,change-events,check,clocks,csv,disorderly-time,exact-results,guarantees,operators,quotients,records,stored-state,time-to-live,whole-tables,windows',
     }).flatMap(([folder, names]) =>
       names.split(',').map((name) => `test/unit/${folder}/${name}.test.ts`),
     ),

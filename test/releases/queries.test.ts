@@ -1,17 +1,19 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { deleteRecords } from '../../src/client/records-deletion.ts'
 import { startBroker } from '../../src/embed/index.ts'
 import { clientOf } from '../unit/client/with-client.ts'
 import {
   BOUNDED,
+  clusterWithState,
   printed,
   recordOf,
   recordsIn,
   rowsIn,
   send,
+  started,
   store,
 } from '../unit/services/sql/continuous/with-query.ts'
 import { extract } from './archives.ts'
@@ -19,11 +21,13 @@ import { SETTINGS } from './deployments.ts'
 import {
   dividingScriptOf,
   EVENTS,
+  EXPIRING,
   exactScriptOf,
   keyOf,
   QUERIES,
   RECORDED,
   scriptOf,
+  TIED,
 } from './queries.ts'
 
 async function recorded(format: string) {
@@ -74,4 +78,29 @@ it('a query goes on from the state of format 10 with its quotients, and knows it
   await expect(printed(again, dividingScriptOf('out', BOUNDED))).rejects.toThrow(
     'the look-up needs',
   )
+})
+
+it.each([
+  ['format-14', '', [], [1_011]],
+  ['format-14', ' -- replaced', [1], [1_011]],
+  ['format-15', '', [1], [111, 111, 1_111]],
+])('a query of %s%s keeps the rules that it should', async (format, change, firsts, totals) => {
+  const file = new URL(`${format}/query-state.json`, import.meta.url)
+  const { nowMs, state } = JSON.parse(readFileSync(file, 'utf8'))
+  const client = await clusterWithState(state, TIED)
+  const now = vi.spyOn(client.world.clock, 'now')
+  onTestFinished(() => now.mockRestore())
+  const first = started(client, EXPIRING)
+  await first.until(() => true)
+  await first.stop()
+  // The key stays busy for longer than its time to live.
+  for (const [step, n] of [1_000, 1].entries()) {
+    now.mockReturnValue(nowMs + (step + 1) * 2_400_000)
+    const run = started(client, EXPIRING + change)
+    await send(client, 'events', [{ k: 'busy', n, ts: 2 + step }])
+    await run.until(({ read }) => read === TIED.length + step + 1)
+    await run.stop()
+  }
+  expect(await rowsIn(client, 'firsts')).toEqual(firsts.map((n) => ({ n })))
+  expect(await rowsIn(client, 'totals')).toEqual(totals.map((n) => ({ n })))
 })

@@ -58,3 +58,12 @@ export function dividingScriptOf(output: string, options = ''): string {
     CREATE TABLE ${output}0 (k STRING PRIMARY KEY NOT ENFORCED, mean STRING, thirds STRING);
     INSERT INTO ${output}0 SELECT k, AVG(n)::STRING, SUM(n / 3)::STRING FROM t JOIN latest USING (id) GROUP BY k`
 }
+
+/** A query of format 15 lets entries expire, and takes equal times. That of format 14 did neither. */
+export const EXPIRING = `SET 'table.exec.state.ttl' = '1 h';
+  CREATE TABLE events (k STRING, n INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts);
+  INSERT INTO firsts SELECT n FROM events QUALIFY ROW_NUMBER() OVER (PARTITION BY k ORDER BY PROCTIME()) = 1;
+  INSERT INTO totals SELECT SUM(n) OVER (ORDER BY ts) AS n FROM events`
+
+/** The last two are in the log after a snapshot, and have the same time. */
+export const TIED = [0, 1, 1].map((ts, at) => ({ k: 'busy', n: 10 ** at, ts }))

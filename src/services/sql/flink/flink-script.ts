@@ -28,6 +28,8 @@ const OWN_SETTINGS: Readonly<Record<string, string>> = {
   'ottla.unreadable.topic': 'Flink skips unreadable records, and keeps no copy',
   'ottla.fail-on-data-loss': "Flink follows 'properties.auto.offset.reset' if records are gone",
   'ottla.max-future': 'in Flink, one time far in the future closes all windows',
+  'ottla.max-ahead': 'in Flink, one time far ahead closes the windows before it',
+  'ottla.state.ttl.scope': 'in Flink, each entry of the state expires on its own',
 }
 
 export interface Warning {

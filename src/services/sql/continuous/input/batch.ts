@@ -50,13 +50,15 @@ export class Batch {
   /** How often a statement has failed for a single record of this batch. */
   failing = 0
   readonly #keepsRecords: boolean
+  readonly #dropped = new Map<Feed, readonly Buffer[]>()
   #leftBytes: number
 
   /** Takes records from the feeds, until it has about `maxBytes`. */
   constructor(feeds: readonly Feed[], maxBytes: number, keepsRecords: boolean) {
     this.#keepsRecords = keepsRecords
     this.#leftBytes = maxBytes
-    const queued = feeds
+    const ready = feeds.filter(({ isHeld }) => !isHeld)
+    const queued = ready
       .flatMap(({ batches }) => batches)
       .reduce((sum, batch) => sum + Math.max(0, recordCountOf(batch, 0)), 0)
     const most = Math.min(queued, Math.ceil(maxBytes / RECORD_OVERHEAD_BYTES))
@@ -65,13 +67,13 @@ export class Batch {
     this.timestamps = new Float64Array(most)
     this.starts = new Int32Array(most)
     this.ends = new Int32Array(most)
-    for (const feed of feeds) {
+    for (const feed of ready) {
       let used = 0
       for (const batch of feed.batches) {
         if (!feed.isAtEnd && (this.#leftBytes <= 0 || !this.#take(feed, batch))) break
         used++
       }
-      feed.drop(used)
+      this.#dropped.set(feed, feed.drop(used))
     }
     this.isNewest = feeds.every(({ lag }) => lag === 0)
     this.partitions = this.partitions.subarray(0, this.count)
@@ -112,6 +114,22 @@ export class Batch {
     for (const [row, reason] of reasons.entries()) if (reason) this.problems.set(row, reason)
   }
 
+  /** Yields each partition with the index of its first entry, and the index after its last. */
+  *spans(): Generator<[partition: number, span: readonly [first: number, end: number]]> {
+    const { partitions, count } = this
+    for (let first = 0, end = 0; first < count; first = end) {
+      while (end < count && partitions[end] === partitions[first]) end++
+      yield [partitions[first]!, [first, end]]
+    }
+  }
+
+  /** Returns the last records of a feed to it, from the entry `first` on. They are skipped here. */
+  putBack(feed: Feed, first: number, end: number): void {
+    feed.putBack(this.offsets[first]!, this.#dropped.get(feed) ?? [])
+    this.weights.fill(0, first, end)
+    for (let index = first; index < end; index++) this.problems.delete(index)
+  }
+
   value(index: number): Buffer | null {
     const start = this.starts[index] ?? -1
     return start < 0 ? null : (this.buffers[index]?.subarray(start, this.ends[index]) ?? null)
@@ -126,6 +144,10 @@ export class Batch {
       const offset = baseOffset + cursor.offsetDelta
       if (offset < feed.offset) continue
       if (offset >= endOffset) break
+      if (offset >= feed.limit) {
+        feed.offset = offset
+        return false
+      }
       if (this.#leftBytes <= 0) return false
       this.#leftBytes -= cursor.end - cursor.start + RECORD_OVERHEAD_BYTES
       const timestampMs = recordTimestampOf(batch, 0, cursor.timestampDelta)

@@ -14,9 +14,13 @@ export class Feed implements TopicPartition {
   readonly endOffset: number
   /** The last stable offset in the latest response. */
   stableOffset: number | undefined
-  readonly batches: Buffer[] = []
+  batches: Buffer[] = []
   queuedBytes = 0
   isPaused = false
+  /** The record at this offset waits, so none from there on is taken. */
+  limit = Infinity
+  /** Whether that record needs one more fetch of those after it, whatever is queued already. */
+  isLookedAhead = false
   /** For how long the partition is known to have had no new record. */
   quietMs = 0
   #quietSinceMs: number | undefined
@@ -31,6 +35,10 @@ export class Feed implements TopicPartition {
 
   get isAtEnd(): boolean {
     return this.offset >= this.endOffset
+  }
+
+  get isHeld(): boolean {
+    return this.offset >= this.limit
   }
 
   /** The number of offsets left to process, or undefined before the first response. */
@@ -51,6 +59,7 @@ export class Feed implements TopicPartition {
       this.fetchOffset = Math.max(this.fetchOffset, lastOffset + 1)
       if (isControl(batch, 0) || (isTransactional(batch, 0) && abortedFrom <= lastOffset)) continue
       this.batches.push(batch)
+      this.isLookedAhead = false
       this.queuedBytes += batch.length
     }
     this.stableOffset = fetched.lastStableOffset
@@ -67,10 +76,28 @@ export class Feed implements TopicPartition {
     this.quietMs = 0
   }
 
-  /** Removes the first `count` batches, which have been processed. */
-  drop(count: number): void {
-    for (const { length } of this.batches.splice(0, count)) this.queuedBytes -= length
-    if (this.batches.length > 0) return
-    this.offset = Math.max(this.offset, Math.min(this.fetchOffset, this.endOffset))
+  /** Returns a copy that has the fetched records from `offset` on. */
+  copyFrom(offset: number): Feed {
+    const copy = new Feed(this, offset, this.endOffset)
+    copy.fetchOffset = this.fetchOffset
+    copy.putBack(offset, this.batches)
+    return copy
+  }
+
+  /** Makes `offset` the next record again. `batches` are those that were dropped since it was. */
+  putBack(offset: number, batches: readonly Buffer[]): void {
+    const needed = batches.filter((batch) => lastOffsetOf(batch, 0) >= offset)
+    this.offset = offset
+    this.batches = [...needed, ...this.batches]
+    for (const { length } of needed) this.queuedBytes += length
+  }
+
+  /** Removes the first `count` batches, which have been taken, and returns them. */
+  drop(count: number): Buffer[] {
+    const dropped = this.batches.splice(0, count)
+    for (const { length } of dropped) this.queuedBytes -= length
+    if (this.batches.length === 0)
+      this.offset = Math.max(this.offset, Math.min(this.fetchOffset, this.endOffset))
+    return dropped
   }
 }

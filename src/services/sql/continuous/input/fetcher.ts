@@ -60,6 +60,11 @@ export class Fetcher {
     return this.#feeds.reduce((sum, feed) => sum + feed.queuedBytes, 0)
   }
 
+  /** Whether a feed has records that do not wait. */
+  get hasReady(): boolean {
+    return this.#feeds.some((feed) => feed.queuedBytes > 0 && !feed.isHeld)
+  }
+
   /** Whether enough is queued for a batch, so that waiting would bring little more. */
   get isFull(): boolean {
     const isFetched = (feed: Feed) => feed.fetchOffset >= feed.endOffset
@@ -92,14 +97,14 @@ export class Fetcher {
       if (!this.#isLookingUp) void this.#lookUp()
       return
     }
-    if (this.queuedBytes >= this.#options.maxBytes) return
+    const hasRoom = this.queuedBytes < this.#options.maxBytes
+    if (!hasRoom && !this.#feeds.some(({ isLookedAhead }) => isLookedAhead)) return
+    const isWanted = (feed: Feed) =>
+      feed.isLookedAhead || (hasRoom && !feed.isPaused && feed.queuedBytes < this.#partitionBytes)
     this.#fetches.start(
       this.#byLeader(this.#leaders),
       (leader, feeds) => {
-        const wanted = feeds.filter(
-          (feed) =>
-            !feed.isPaused && feed.queuedBytes < this.#partitionBytes && !this.#fetching.has(feed),
-        )
+        const wanted = feeds.filter((feed) => isWanted(feed) && !this.#fetching.has(feed))
         // A long poll would delay the feeds that this request leaves out, so it needs all of them.
         const maxWaitMs = wanted.length < feeds.length ? 0 : this.#options.maxWaitMs
         return wanted.length === 0 ? undefined : this.#fetch(leader, wanted, maxWaitMs)

@@ -8,14 +8,16 @@ import { quoteName } from '../../engine/quoting.ts'
 import { QueryError } from '../contract.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { millisSql } from '../plan/json-fields.ts'
+import type { Settings } from '../plan/settings.ts'
 import { hasChangeEvents, OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
-import { LAST_WATERMARK } from '../plan/window-spec.ts'
+import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Workspace } from '../workspace.ts'
 import { Batch } from './batch.ts'
 import { Feed } from './feed.ts'
 import { type OnGap, untilEnd } from './fetcher.ts'
 import { KEY_TEXT, KEYLESS_DELETE, type RecordParser } from './record-parser.ts'
 import type { LookupCheckpoint } from './stream-checkpoint.ts'
+import { TableWatermark } from './table-watermark.ts'
 import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
 
 const ORDER = `${OWN_PREFIX}_order`
@@ -32,6 +34,10 @@ const MERGED_ROWS = 250_000
 export class KeyedTable {
   readonly table: TopicTable
   rowCount = 0
+  /** What the records wait for that are joined with its versions. A bounded table has none. */
+  readonly watermark: TableWatermark | undefined
+  /** No version that is forgotten was valid at this time or later. */
+  forgottenTo = NO_WATERMARK
   readonly #workspace: Workspace
   readonly #parser: RecordParser
   readonly #name: string
@@ -59,8 +65,10 @@ export class KeyedTable {
     source: Source,
     parser: RecordParser,
     versions: readonly string[],
-    failsOnDataLoss: boolean,
+    { failsOnDataLoss, maxAheadMs }: Settings,
   ) {
+    const isAwaited = versions.length > 0 && source.table.end === undefined
+    this.watermark = isAwaited ? new TableWatermark(source.table, maxAheadMs) : undefined
     this.#failsOnDataLoss = failsOnDataLoss
     this.#reading = new TableReading(source.table.topic)
     this.table = source.table
@@ -121,13 +129,15 @@ export class KeyedTable {
       `${convert}(epoch_ms(least(${column}, ${LAST_WATERMARK / 2})::BIGINT))`
     const versions = this.#versions.map(
       (view) => `CREATE VIEW ${view} AS SELECT ${this.#columns}, ${timeOf(FROM)} AS ${view}_from,
-        ${timeOf(UNTIL)} AS ${view}_until FROM ${name}_rows WHERE NOT ${IS_DELETED};`,
+        ${timeOf(UNTIL)} AS ${view}_until FROM ${name}_rows WHERE NOT ${IS_DELETED};
+        CREATE VIEW ${view}_since AS SELECT ${timeOf(FROM)} AS ${view}_since FROM ${name}_kept;`,
     )
     await this.#workspace.run(`
       CREATE TABLE ${name}_marks (${ORDER} DOUBLE, ${IS_DELETED} DOUBLE, ${TIMESTAMP} DOUBLE,
         ${PARTITION} DOUBLE, ${OFFSET} DOUBLE);
       CREATE TABLE ${name}_changes AS ${this.#parsedChanges};
       CREATE TABLE ${name}_rows AS SELECT *, ${FROM} AS ${UNTIL} FROM ${name}_changes;
+      CREATE TABLE ${name}_kept (${FROM} DOUBLE);
       ${versions.join('')}
       CREATE VIEW ${name} AS SELECT ${this.#columns} FROM ${name}_rows
         WHERE ${UNTIL} = ${LAST_WATERMARK} AND NOT ${IS_DELETED}`)
@@ -146,6 +156,8 @@ export class KeyedTable {
   ): Promise<void> {
     const { topic } = this.table
     if (this.#topicId !== metadata.topicId) await this.#begin(client, metadata)
+    const { clock } = client.world
+    const [nowMs, monotonicMs] = [clock.now(), clock.monotonicMs()]
     const ends = await offsetsAt(client, topic, metadata.partitionCount, { mode: 'latest-offset' })
     const feeds = ends.map(
       (end, partition) => new Feed({ topic, partition }, this.#offsets[partition] ?? 0, end),
@@ -175,6 +187,7 @@ export class KeyedTable {
     this.#offsets = feeds.map(({ offset }) => offset)
     this.#counted = this.#offsets.map((offset, at) => Math.max(offset, this.#counted[at] ?? 0))
     this.#reading.hasCaughtUp = true
+    this.watermark?.noteEnds(ends, nowMs, monotonicMs)
     const [gap] = gaps
     if (gap === undefined || this.#reading.isWhole || !this.#failsOnDataLoss) return
     const [partition, startOffset] = gap
@@ -211,7 +224,8 @@ export class KeyedTable {
   }
 
   async #load(batch: Batch): Promise<void> {
-    await this.#parser.parse(batch)
+    const times = await this.#parser.parse(batch)
+    this.watermark?.noteTimes(batch, times)
     const { weights, problems } = batch
     const deleted = weights.map((weight) => (weight < 0 ? 1 : 0))
     if (!hasChangeEvents(this.table)) {
@@ -259,6 +273,15 @@ export class KeyedTable {
       INSERT INTO ${changes} FROM ${deletes}`)
   }
 
+  /** Keeps the latest end of a version that is forgotten. The view `…_since` shows that time. */
+  async #noteForgotten(versions: string, horizon: number): Promise<void> {
+    const until = await this.#workspace.number(`SELECT coalesce(max(${UNTIL}), ${NO_WATERMARK})
+      FROM (${versions}) WHERE NOT ${IS_DELETED} AND ${UNTIL} <= ${horizon}`)
+    if (until <= this.forgottenTo) return
+    this.forgottenTo = until
+    await this.#workspace.fill(`${this.#name}_kept`, [[until]])
+  }
+
   async #merge(keptFromMs: number): Promise<void> {
     const [rows, changes] = [`${this.#name}_rows`, `${this.#name}_changes`]
     const keys = this.table.primaryKey.map(quoteName)
@@ -271,11 +294,12 @@ export class KeyedTable {
       `INSERT INTO ${changes} SELECT * EXCLUDE (${UNTIL}) FROM ${rows} WHERE ${isChanged}`,
     )
     this.rowCount -= await this.#workspace.run(`DELETE FROM ${rows} WHERE ${isChanged}`)
-    this.rowCount += await this.#workspace.run(`
-      INSERT INTO ${rows}
-      SELECT *, lead(${FROM}, 1, ${LAST_WATERMARK}) OVER (PARTITION BY ${key} ORDER BY ${FROM}, ${ORDER}) AS ${UNTIL}
-      FROM ${changes}
-      QUALIFY ${UNTIL} > ${FROM} AND CASE WHEN ${IS_DELETED} THEN ${FROM} ELSE ${UNTIL} END > ${horizon}`)
+    const versions = `SELECT *, lead(${FROM}, 1, ${LAST_WATERMARK})
+      OVER (PARTITION BY ${key} ORDER BY ${FROM}, ${ORDER}) AS ${UNTIL}
+      FROM ${changes} QUALIFY ${UNTIL} > ${FROM}`
+    this.rowCount += await this.#workspace.run(`INSERT INTO ${rows} ${versions}
+      AND CASE WHEN ${IS_DELETED} THEN ${FROM} ELSE ${UNTIL} END > ${horizon}`)
+    if (this.#versions.length > 0) await this.#noteForgotten(versions, horizon)
     await this.#workspace.run(`TRUNCATE ${changes}`)
     const [partitions = [], offsets = []] = await this.#workspace.numbers(
       `SELECT ${PARTITION}, min(${OFFSET}) FROM ${rows}

@@ -15,12 +15,16 @@ export interface PartitionCheckpoint {
   readonly replayOffset: number
   readonly replayTime: number
   /**
-   * The limits under which records were refused as too far in the future. Each pair has the offset
+   * The limits under which records were refused as too far ahead. Each pair has the offset
    * of the last record that a limit refused, so that a replay refuses the same records.
    */
   readonly refused: readonly (readonly [offset: number, latestMs: number])[]
   /** The offset at which a bounded stream ends, or undefined for an endless stream. */
   readonly endOffset: number | undefined
+  /** Format 15: how far `time` was ahead of the timestamp of its record. */
+  readonly leadMs?: number | undefined
+  /** Format 15: the records before this offset are counted as read, although some still wait. */
+  readonly readTo?: number | undefined
 }
 
 export interface StreamCheckpoint extends TableFacts, ColumnFacts {

@@ -1,6 +1,10 @@
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import { Feed } from './feed.ts'
 import type { PartitionCheckpoint } from './stream-checkpoint.ts'
+import { WaitingRecords } from './waiting-records.ts'
+
+const IN_FUTURE = "its time is further in the future than 'ottla.max-future' allows"
+const EARLY = "its time is further ahead of the records around it than 'ottla.max-ahead' allows"
 
 /** The first record of a partition whose time is in a new pane, an interval of `paneMs`. */
 interface PaneStart {
@@ -24,9 +28,14 @@ export interface StreamSettings {
 /** Tracks the event time of one partition, and the offset from which open windows are rebuilt. */
 export class StreamPartition {
   readonly slot: number
+  readonly waiting: WaitingRecords
   feed: Feed
   /** The largest event time so far. */
   time: number
+  leadMs: number | undefined
+  readTo: number
+  /** Limits `sharedWatermark` while this partition's clock is ahead of the others'. */
+  ceiling = Infinity
   /** The watermark that the partition had before its last batch. */
   earlierWatermark = NO_WATERMARK
   readonly #settings: StreamSettings
@@ -42,16 +51,20 @@ export class StreamPartition {
     this.feed = new Feed({ topic: settings.topic, partition }, start.replayOffset, start.offset)
     this.time = start.replayTime
     this.#refused = [...start.refused]
+    this.readTo = start.readTo ?? 0
+    this.waiting = new WaitingRecords({ time: start.time, leadMs: start.leadMs })
   }
 
   endReplay(): void {
     this.feed = new Feed(this.feed, this.#start.offset, this.#start.endOffset ?? Infinity)
     this.time = this.#start.time
+    this.leadMs = this.#start.leadMs
   }
 
   get isIdle(): boolean {
     const { idleMs } = this.#settings
-    return idleMs > 0 && this.feed.quietMs >= idleMs && this.feed.queuedBytes === 0
+    const isEmpty = this.feed.queuedBytes === 0 || this.waiting.wait?.isInFuture === true
+    return idleMs > 0 && this.feed.quietMs >= idleMs && isEmpty
   }
 
   /** The watermark by which the next record is judged. */
@@ -59,27 +72,36 @@ export class StreamPartition {
     return this.time === NO_WATERMARK ? NO_WATERMARK : this.time - this.#settings.delayMs
   }
 
+  /** The watermark that counts for a statement, and so for the records of other partitions. */
+  get sharedWatermark(): number {
+    return Math.min(this.watermark, this.ceiling)
+  }
+
   /**
-   * Advances the event time with the next record, or returns false if its time is after `latestMs`.
-   * A replayed record is judged by the limit that applied when it was first read.
+   * Advances the event time with the next record, or returns why the record is set apart. A
+   * replayed record is judged by the limit that applied when it was first read.
    */
-  accepts(offset: number, time: number, latestMs: number): boolean {
+  refusalOf(offset: number, time: number, timestampMs: number, latestMs: number) {
     if (offset < this.#start.offset) {
       const limit = this.#refused.find(([until]) => until >= offset)?.[1] ?? LAST_WATERMARK
-      if (time > limit) return false
-    } else if (time > latestMs) {
-      if (this.#refused.at(-1)?.[1] === latestMs) this.#refused.pop()
-      this.#refused.push([offset, latestMs])
-      return false
+      if (time > limit) return IN_FUTURE
+    } else if (time > latestMs || this.waiting.isEarly(offset)) {
+      // One limit serves for as long as it lies between the accepted times and the refused ones.
+      const former = this.#refused.at(-1)?.[1] ?? NO_WATERMARK
+      const isShared = former >= this.time && this.#refused.pop() !== undefined
+      const limit = Math.min(time - 1, isShared ? former : Infinity)
+      this.#refused.push([offset, Math.max(limit, this.time)])
+      return time > latestMs ? IN_FUTURE : EARLY
     }
-    if (time <= this.time) return true
+    if (time <= this.time) return undefined
     const { paneMs } = this.#settings
     if (paneMs > 0 && time >= (this.#paneStarts.at(-1)?.paneEnd ?? NO_WATERMARK)) {
       const paneEnd = (Math.floor(time / paneMs) + 1) * paneMs
       this.#paneStarts.push({ offset, time: this.time, paneEnd })
     }
     this.time = time
-    return true
+    this.leadMs = timestampMs < 0 ? 0 : time - timestampMs
+    return undefined
   }
 
   /** Returns the partition's position. `openFromMs` is the start of the first open window. */
@@ -92,6 +114,22 @@ export class StreamPartition {
     }
     this.#refused = this.#refused.filter(([until]) => until >= replayOffset)
     const { endOffset } = this.#start
-    return { offset, time: this.time, replayOffset, replayTime, refused: this.#refused, endOffset }
+    const { time, leadMs } = this
+    const readTo = this.readTo > offset ? this.readTo : undefined
+    const refused = this.#refused
+    return { offset, time, replayOffset, replayTime, refused, endOffset, leadMs, readTo }
+  }
+}
+
+/** Makes a stored partition forget its times after `latestMs`, also in the replay. */
+export function rewound(stored: PartitionCheckpoint, latestMs: number): PartitionCheckpoint {
+  if (stored.time <= latestMs) return stored
+  const limits = [...stored.refused, [stored.offset - 1, latestMs] as const]
+  return {
+    ...stored,
+    time: NO_WATERMARK,
+    leadMs: undefined,
+    replayTime: stored.replayTime > latestMs ? NO_WATERMARK : stored.replayTime,
+    refused: limits.map(([until, limit]) => [until, Math.min(limit, latestMs)]),
   }
 }

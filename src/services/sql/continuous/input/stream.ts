@@ -11,20 +11,21 @@ import { RECORD } from '../plan/relation.ts'
 import { isTable, OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
 import { NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Workspace } from '../workspace.ts'
-import type { Batch } from './batch.ts'
+import { Batch } from './batch.ts'
+import type { Feed } from './feed.ts'
 import type { OnGap } from './fetcher.ts'
+import { LateShare } from './late-share.ts'
 import type { RecordParser } from './record-parser.ts'
 import type { PartitionCheckpoint, StreamCheckpoint } from './stream-checkpoint.ts'
 import { StreamPartition, type StreamSettings } from './stream-partition.ts'
 import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
+import type { Admission } from './waiting-records.ts'
 
 /** The slots that each stream gets, which are more than a topic can have partitions. */
 export const SLOTS_PER_STREAM = 2 ** 20
 
 const FIRST = `${OWN_PREFIX}_first`
 const END = `${OWN_PREFIX}_end`
-/** The limit for future times moves in steps, so that a checkpoint stores few different limits. */
-const FUTURE_STEPS = 16
 const NEEDS_KEY =
   'is compacted, so an update may take back a row that the query has not read. Declare the PRIMARY KEY'
 
@@ -36,6 +37,9 @@ export class Stream {
   /** The earliest event time in the current batch, and whether a record is behind its watermark. */
   earliestTime = Infinity
   isDisordered = false
+  readonly lateShare = new LateShare()
+  /** Whether a record of the present has been late because the watermark is in the future. */
+  isStuck = false
   readonly #workspace: Workspace
   readonly #name: string
   readonly #settings: StreamSettings
@@ -157,13 +161,51 @@ export class Stream {
     return this.partitions.slice(known)
   }
 
-  /** Makes the view show the readable records of a batch, and advances the watermarks. */
-  async load(batch: Batch, nowMs: number, maxFutureMs: number): Promise<void> {
+  /** Looks at what was fetched behind the records that wait, and admits those that may go on. */
+  async admitWaiting(admission: Admission, maxBytes: number): Promise<void> {
+    const held = this.partitions.filter(({ waiting }) => waiting.wait !== undefined)
+    const copies = new Map<number, Feed>()
+    for (const { feed, waiting } of held) {
+      if (waiting.wait?.table === undefined && waiting.seenTo < feed.fetchOffset)
+        copies.set(feed.partition, feed.copyFrom(waiting.seenTo))
+    }
+    if (copies.size > 0) {
+      const batch = new Batch([...copies.values()], maxBytes, this.parser.needsRecords)
+      const times = batch.count > 0 ? await this.parser.parse(batch) : new Float64Array()
+      const spans = new Map(batch.spans())
+      for (const [index, copy] of copies)
+        this.partitions[index]!.waiting.see(
+          copy,
+          batch,
+          times,
+          spans.get(index) ?? [0, 0],
+          admission,
+        )
+      await this.unload()
+    }
+    for (const { feed, waiting } of held) waiting.admit(feed, admission)
+  }
+
+  /** Returns how many records of a batch are read for the first time. */
+  countNew(batch: Batch): number {
+    let count = 0
+    for (const [index, [first, end]] of batch.spans()) {
+      const partition = this.partitions[index]!
+      for (let at = first; at < end; at++) if (batch.offsets[at]! >= partition.readTo) count++
+      partition.readTo = Math.max(partition.readTo, batch.offsets[end - 1]! + 1)
+    }
+    return count
+  }
+
+  /**
+   * Makes the view show the readable records of a batch, and advances the watermarks. With an
+   * `admission`, the records that must wait go back to their feeds.
+   */
+  async load(batch: Batch, latestMs: number, admission: Admission | undefined): Promise<void> {
     if (batch.snapshotStarts) this.#reading?.readSnapshot(batch.snapshotStarts)
     const times = await this.parser.parse(batch)
-    const { count, problems, weights, offsets } = batch
-    const stepMs = Math.ceil(maxFutureMs / FUTURE_STEPS) || 1
-    const latestMs = Math.ceil((nowMs + maxFutureMs) / stepMs) * stepMs
+    if (admission !== undefined) this.#holdBack(batch, times, admission)
+    const { count, problems, weights, offsets, timestamps } = batch
     const indexes = new Float64Array(count).fill(-1)
     const [slots, watermarks] = [new Float64Array(count), new Float64Array(count)]
     this.earliestTime = Infinity
@@ -175,8 +217,11 @@ export class Stream {
       last = slot
       if (weights[index] === 0 || (problems.size > 0 && problems.has(index))) continue
       const time = times[index]!
-      if (!Number.isNaN(time) && !partition.accepts(offsets[index]!, time, latestMs)) {
-        problems.set(index, "its time is further in the future than 'ottla.max-future' allows")
+      const refusal = Number.isNaN(time)
+        ? undefined
+        : partition.refusalOf(offsets[index]!, time, timestamps[index]!, latestMs)
+      if (refusal !== undefined) {
+        problems.set(index, refusal)
         continue
       }
       if (time <= watermark) this.isDisordered = true
@@ -206,6 +251,17 @@ export class Stream {
       partitions,
       ...this.#reading?.facts,
       ...this.parser.schema.facts,
+    }
+  }
+
+  #holdBack(batch: Batch, times: Float64Array, admission: Admission): void {
+    for (const [index, [first, end]] of batch.spans()) {
+      const { feed, waiting } = this.partitions[index]!
+      waiting.see(feed, batch, times, [first, end], admission)
+      waiting.admit(feed, admission)
+      let at = end
+      while (at > first && batch.offsets[at - 1]! >= feed.limit) at--
+      if (at < end) batch.putBack(feed, at, end)
     }
   }
 
@@ -249,6 +305,7 @@ export class Stream {
       if (each.offset <= offset) return each
       return {
         ...each,
+        readTo: undefined,
         offset,
         replayOffset: Math.min(each.replayOffset, offset),
         refused: each.refused.map(([until, latestMs]) => [Math.min(until, offset - 1), latestMs]),

@@ -7,6 +7,8 @@ export interface Accumulator<State = unknown> {
   /** A weight of -1 takes a value back. Returns the state, or undefined if it lacks that value. */
   add(state: State, value: string, weight: number): State | undefined
   cell(state: State): string
+  /** For DISTINCT: the values that it has had. */
+  seen?(state: State): Multiset
 }
 
 export const COUNT: Accumulator<number> = {
@@ -181,5 +183,6 @@ export function distinct(inner: Accumulator): Accumulator<[Multiset, unknown]> {
       return count < 0 ? undefined : state
     },
     cell: (state) => inner.cell(state[1]),
+    seen: (state) => state[0],
   }
 }

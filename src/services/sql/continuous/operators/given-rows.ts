@@ -16,6 +16,7 @@ export class GivenRows extends Operator<string[]> {
       if (given?.length === 0) this.states.delete(key)
       return
     }
+    this.renew(key)
     if (given === undefined) this.states.set(key, [cells])
     else given.push(cells)
     this.output.add(row, weight, cells)

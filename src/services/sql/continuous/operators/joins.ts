@@ -10,6 +10,7 @@ import {
   itemAt,
   type Multiset,
   recount,
+  remove,
   type SortedList,
   scan,
   takeFirst,
@@ -126,14 +127,33 @@ export class RegularJoin extends Operator<Multiset[]> {
       this.#note(joined(side, cells, ownPadding), weight)
     else {
       const isOnly = wasEmpty || isEmpty(side)
-      scan(sides[1 - side]!, '', ([other, count]) => {
+      scan(sides[1 - side]!, '', (item) => {
+        const [other, count, widowed = 0] = item
         this.#note(joined(side, cells, other), weight * count)
-        if (isOnly && otherPadding !== undefined)
-          this.#note(joined(side, otherPadding, other), -weight * count)
+        if (otherPadding === undefined) return true
+        if (isOnly) this.#note(joined(side, otherPadding, other), -weight * (count - widowed))
+        if (widowed > 0) item.pop()
+        // Flink writes the number of partners into each row of an outer side.
+        this.renew(key, `${1 - side}${other}`)
         return true
       })
     }
+    if (canMatch) this.renew(key, `${side}${cells}`)
     if (canMatch && isEmpty(0) && isEmpty(1)) this.states.delete(key)
+  }
+
+  protected override entriesOf(sides: Multiset[]): string[] {
+    return sides.flatMap((rows, side) => rows.flat().map(([cells]) => `${side}${cells}`))
+  }
+
+  protected override forgetEntry(key: string, sides: Multiset[], entry: string): void {
+    const side = Number(entry[0])
+    if (!remove(sides[side]!, entry.slice(1)) || itemAt(sides[side]!, 0) !== undefined) return
+    const others = sides[1 - side]!
+    if (itemAt(others, 0) === undefined) this.states.delete(key)
+    // These rows were given with partners, so the next partner has no row of NULLs to take back.
+    else if (this.#paddings[1 - side] !== undefined)
+      for (const item of others.flat()) item[2] = item[1]
   }
 
   protected override settle(): void {

@@ -34,6 +34,7 @@ export class LatestRows extends Updating<Latest> {
       this.beforeChange(key, known)
       if (known !== undefined && isIndexed(known[0])) this.forget(key)
       this.keep(key, [recordKey, row])
+      this.renew(key)
     }
   }
 

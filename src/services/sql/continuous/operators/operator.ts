@@ -8,10 +8,10 @@ export type Timer = [time: number, key: string, ...rest: unknown[]]
 
 /** A line of input or stored state that is not a row. See docs/formats/query-state-format.md. */
 export type Event<State = unknown, Of = Timer> =
-  | [kind: 'clock', nowMs: number, ttlMs: number, keepsEmpty?: boolean]
+  | [kind: 'clock', nowMs: number, ttlMs: number, keepsEmpty?: boolean, isByEntry?: boolean]
   | [kind: 'watermark', watermark: number]
   | [kind: 'key', key: string, state: State]
-  | [kind: 'used', key: string, usedMs: number]
+  | [kind: 'used', name: string, usedMs: number]
   | [kind: 'timer', timer: Of]
 
 /** Output is passed on in pieces of this size, since one row can cause many. */
@@ -31,13 +31,18 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
   watermark = NO_WATERMARK
   /** Whether the time to live applies. */
   readonly expires: boolean = true
+  /** How far its watermark stays behind that of its input. */
+  readonly waitMs: number = 0
   protected readonly states = new NameMap<State>()
   protected readonly timers: SortedList<Of> = emptyList()
   /** Whether a group stays after its last row is taken back, as the last clock event has said. */
   protected keepsEmpty = false
-  /** When each key had its last row, the oldest first. It is empty without a time to live. */
+  /** Whether the lines are of format 15 or later. Older ones are replayed by their own rules. */
+  protected takesEqualTimes = false
+  /** When each key or entry was last written, the oldest first. Only a time to live fills it. */
   readonly #usedMs = new NameMap<number>()
   #nowMs: number | undefined
+  #isByEntry = false
 
   /** The number of keys, plus that of the rows which wait for the watermark. */
   get rowCount(): number {
@@ -55,6 +60,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
   }
 
   *snapshot(): Generator<string> {
+    yield eventLine(['clock', 0, 0, this.keepsEmpty, this.#isByEntry])
     yield eventLine(['watermark', this.watermark])
     for (const [key, state] of this.states) yield eventLine(['key', key, state])
     for (const [key, ms] of this.#usedMs) yield eventLine(['used', key, ms])
@@ -69,6 +75,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
   sizeBytes(): number {
     let bytes = sizeOf(this.timers) + MAP_ENTRY_BYTES * (this.states.size + 2 * this.#usedMs.size)
     for (const [key, state] of this.states) bytes += sizeOf(key) + sizeOf(state)
+    if (this.#isByEntry) for (const name of this.#usedMs.keys()) bytes += sizeOf(name)
     return bytes
   }
 
@@ -87,11 +94,27 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
     this.states.delete(key)
   }
 
+  /** Returns the entries of a key's state that expire on their own. The empty text is the key. */
+  protected entriesOf(_: State): string[] {
+    return ['']
+  }
+
+  protected forgetEntry?(key: string, state: State, entry: string): void
+
+  /** Notes that an entry was written, which starts its time to live again. */
+  protected renew(key: string, entry = ''): void {
+    if (this.#isByEntry && this.#nowMs !== undefined) this.#use(nameOf(key, entry), this.#nowMs)
+  }
+
+  #use(name: string, ms: number): void {
+    if (this.#usedMs.get(name) === ms) return
+    this.#usedMs.delete(name)
+    this.#usedMs.set(name, ms)
+  }
+
   #onRow(row: Row): void {
     this.apply(row)
-    if (this.#nowMs === undefined || this.#usedMs.get(row.key) === this.#nowMs) return
-    this.#usedMs.delete(row.key)
-    this.#usedMs.set(row.key, this.#nowMs)
+    if (!this.#isByEntry && this.#nowMs !== undefined) this.#use(row.key, this.#nowMs)
   }
 
   *#onEvent(event: Event<State, Of>): Generator<void> {
@@ -101,6 +124,8 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
     else if (event[0] === 'timer') insert(this.timers, event[1])
     else if (event[0] === 'clock') {
       this.keepsEmpty = event[3] === true
+      this.takesEqualTimes = event[4] !== undefined
+      this.#follow(event[4] === true)
       this.#expire(event[1], this.expires ? event[2] : 0)
     } else {
       this.watermark = event[1]
@@ -116,14 +141,38 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
     const used = this.#usedMs
     this.#nowMs = ttlMs > 0 ? nowMs : undefined
     if (ttlMs === 0) used.clear()
-    // Keys from before the script had a time to live count as used at this moment.
-    else if (used.size === 0) for (const key of this.states.keys()) used.set(key, nowMs)
-    for (const [key, ms] of used) {
+    // State from before the script had a time to live counts as written at this moment.
+    else if (used.size === 0) for (const key of this.states.keys()) this.#useAll(key, nowMs)
+    for (const [name, ms] of used) {
       if (ms > nowMs - ttlMs) break
-      used.delete(key)
-      this.forget(key)
+      used.delete(name)
+      const [key = '', entry] = name.split('\t')
+      const state = this.states.get(key)
+      if (entry === undefined) this.forget(key)
+      else if (state !== undefined) this.forgetEntry?.(key, state, entry)
     }
   }
+
+  #useAll(key: string, ms: number): void {
+    const state = this.states.get(key)
+    if (state === undefined) return
+    for (const entry of this.#isByEntry ? this.entriesOf(state) : [''])
+      this.#use(nameOf(key, entry), ms)
+  }
+
+  /** When the rule changes, all entries of a key count as written with its last one. */
+  #follow(isByEntry: boolean): void {
+    if (isByEntry === this.#isByEntry) return
+    this.#isByEntry = isByEntry
+    const used = [...this.#usedMs]
+    this.#usedMs.clear()
+    for (const [name, ms] of used) this.#useAll(name.split('\t')[0]!, ms)
+  }
+}
+
+/** Neither a key nor an entry has a tab, which separates the fields of a line. */
+function nameOf(key: string, entry: string): string {
+  return entry === '' ? key : `${key}\t${entry}`
 }
 
 export function lastMicrosecondOf(ms: number): number {

@@ -31,6 +31,8 @@ type Due = Waiting | [time: number, key: string]
 
 /** Computes OVER for each key. Rows wait for the watermark, unless ordered by processing time. */
 export class Over extends Operator<Partition, Due> {
+  /** A RANGE frame has all rows of one time, so these wait until the watermark has passed it. */
+  override readonly waitMs: number
   readonly #calls: readonly FramedCall[]
   readonly #isByClock: boolean
   /** Rows with a higher ROW_NUMBER() are not wanted. */
@@ -40,6 +42,7 @@ export class Over extends Operator<Partition, Due> {
 
   constructor(calls: readonly FramedCall[], isByClock: boolean, limit: number) {
     super()
+    this.waitMs = Number(!isByClock && calls.some(({ isRange }) => isRange))
     this.#calls = calls
     this.#isByClock = isByClock
     this.#limit = limit
@@ -52,12 +55,12 @@ export class Over extends Operator<Partition, Due> {
   protected apply(row: Row): void {
     const { time, key, cells, values, slot, offset, watermark } = row
     const waiting: Waiting = [time, key, cells, values.slice(), slot, offset, watermark]
+    if (this.#limit === Infinity) this.renew(key)
     if (this.#isByClock) {
       for (let due = takeFirst(this.timers, time - 1); due; due = takeFirst(this.timers, time - 1))
         this.fire(due)
       this.#add([waiting])
-    } else if (time <= lastMicrosecondOf(Math.max(watermark, this.watermark)))
-      this.output.late.push(row)
+    } else if (this.#isLate(row)) this.output.late.push(row)
     else if (this.#limit === Infinity || (this.states.get(key)?.[0] ?? 0) < this.#limit)
       insert(this.timers, waiting)
   }
@@ -83,6 +86,12 @@ export class Over extends Operator<Partition, Due> {
     }
   }
 
+  #isLate({ time, watermark }: Row): boolean {
+    return this.takesEqualTimes
+      ? time < 1000 * Math.max(watermark, this.watermark + this.waitMs)
+      : time <= lastMicrosecondOf(Math.max(watermark, this.watermark))
+  }
+
   /** Adds rows with the same key and time. A RANGE frame of each of them includes them all. */
   #add(peers: readonly Waiting[]): void {
     const [time, key] = peers[0]!
@@ -92,6 +101,7 @@ export class Over extends Operator<Partition, Due> {
     for (const row of peers) this.#slide(frames, true, time, row[3])
     for (const row of peers) {
       if (partition[0] >= this.#limit) return
+      this.renew(key)
       this.#slide(frames, false, ++partition[0], row[3])
       const origin: Origin = { slot: row[4], offset: row[5], watermark: row[6] }
       const cells = this.#calls.reduce(

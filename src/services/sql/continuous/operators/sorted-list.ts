@@ -77,8 +77,8 @@ export function scan<Of extends Item>(
   }
 }
 
-/** Texts, each with how often it occurs. */
-export type Multiset = SortedList<[text: string, count: number]>
+/** Texts, each with how often it occurs. A join notes how many have outlived their partners. */
+export type Multiset = SortedList<[text: string, count: number, widowed?: number]>
 
 /** Adds or removes one occurrence. Returns the new count, or -1 if there was none to remove. */
 export function recount(set: Multiset, text: string, weight: number): number {

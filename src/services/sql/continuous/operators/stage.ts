@@ -50,8 +50,8 @@ export class Stage {
     this.plan = plan
     this.operator = compiled.operator
     this.layout = compiled.layout
-    this.inputDelayMs = inputDelayMs
-    this.outputDelayMs = inputDelayMs + (compiled.delayMs ?? 0)
+    this.inputDelayMs = inputDelayMs + this.operator.waitMs
+    this.outputDelayMs = this.inputDelayMs + (compiled.delayMs ?? 0)
     this.#queries = compiled.queries
     this.#input = new TextTable(workspace, `${plan.name}_input`)
     this.#output = new OutputTable(workspace, plan, compiled)
@@ -85,14 +85,14 @@ export class Stage {
   /** Processes the rows that were collected, and then advances the operator's watermark. */
   async run(
     nowMs: number,
-    ttlMs: number,
+    ttl: { readonly ms: number; readonly isByEntry: boolean },
     watermark: number,
     downstream: Downstream,
   ): Promise<void> {
     const { operator } = this
     const needsRow = () => downstream.isCaughtUp && this.lacksRow
     if (this.#input.isEmpty && watermark <= operator.watermark && !needsRow()) return
-    const clock: Event = this.#isTotal ? ['clock', nowMs, 0, true] : ['clock', nowMs, ttlMs]
+    const clock: Event = ['clock', nowMs, this.#isTotal ? 0 : ttl.ms, this.#isTotal, ttl.isByEntry]
     const passOn = async () => {
       const rows = operator.output.take()
       if (rows.length > 0) await this.#output.show(rows, () => downstream.read(this))

@@ -53,10 +53,24 @@ export class TopN extends Updating<Ranking> {
     } else {
       if (last === undefined || position <= last) this.beforeChange(key, ranking)
       if (weight < 0) remove(rows, position)
-      else insert(rows, [position, cells])
+      else {
+        insert(rows, [position, cells])
+        this.renew(key, limit === 1 && changes ? position : '')
+      }
       if (positions !== null && weight > 0) insert(positions, [cells + sortKey, position])
       if (positions === null && last !== undefined) remove(rows, position > last ? position : last)
     }
+    if (itemAt(rows, 0) === undefined) this.states.delete(key)
+  }
+
+  /** Several ranks expire together, since one that went alone would shift the others unseen. */
+  protected override entriesOf([, rows, positions]: Ranking): string[] {
+    return this.#options.limit === 1 && positions ? rows.flat().map(([position]) => position) : ['']
+  }
+
+  protected override forgetEntry(key: string, [, rows, positions]: Ranking, position: string) {
+    const cells = remove(rows, position)?.[1]
+    if (cells !== undefined && positions) remove(positions, cells + position.split(' ')[0])
     if (itemAt(rows, 0) === undefined) this.states.delete(key)
   }
 
@@ -86,6 +100,7 @@ export class OneRow extends Updating<[sortKey: string, cells: string]> {
     if (known && (this.#lastWins ? sortKey > known[0] : sortKey >= known[0])) return
     this.beforeChange(key, known)
     this.states.set(key, [sortKey, cells])
+    this.renew(key)
   }
 
   protected rowsOf(_: string, known: [string, string]): string[] {

@@ -1,7 +1,13 @@
 import { createHash } from 'node:crypto'
 import { foldName } from '../../engine/quoting.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
 import { tokensOf } from '../../engine/tokens.ts'
 import type { Script, Statement } from '../../script/script.ts'
+
+/** Returns a hash of a whole script without its blanks. Checkpoints store it. */
+export function scriptDigestOf({ text }: SqlText): string {
+  return createHash('sha256').update(text.replace(/\s/g, '')).digest('hex').slice(0, 16)
+}
 
 /**
  * Returns a hash of a statement's query and of the views that it names. Blanks, comments and the

@@ -5,6 +5,7 @@ import type { SqlText } from '../../engine/sql-text.ts'
 import { nodesIn, printQuery, type SyntaxNode } from '../../engine/syntax-tree.ts'
 import type { Script, Statement } from '../../script/script.ts'
 import type { Workspace } from '../workspace.ts'
+import type { PlannedVersions } from './as-of-join.ts'
 import { Binder, type BindOptions } from './binder.ts'
 import { changelogSql, planUpserts, replacedNodes } from './changelog.ts'
 import { clockWarningOf } from './clock-filter.ts'
@@ -13,12 +14,7 @@ import { digestOf } from './digest.ts'
 import { ofScript } from './findings.ts'
 import { CREATE_MACROS } from './flink-functions.ts'
 import { Options } from './options.ts'
-import {
-  type Catalog,
-  type NamedQuery,
-  type PlannedVersions,
-  QueryPlanner,
-} from './query-planner.ts'
+import { type Catalog, type NamedQuery, QueryPlanner } from './query-planner.ts'
 import { boundTable } from './query-table.ts'
 import { followsWatermark, type PlannedOperator, type PlannedWindow, Reads } from './reads.ts'
 import { isBound, RECORD, type Relation } from './relation.ts'

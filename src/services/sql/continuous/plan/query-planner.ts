@@ -2,17 +2,17 @@ import { pushAll } from '../../../../base/push-all.ts'
 import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import { allOf, subquery, tableReference } from '../../engine/trees.ts'
+import { subquery, tableReference } from '../../engine/trees.ts'
 import type { Column } from '../../script/script.ts'
-import type { AsOf, Dialect } from './dialect.ts'
+import { type PlannedVersions, planAsOfJoin } from './as-of-join.ts'
+import type { Dialect } from './dialect.ts'
 import { isGroupWindowInput } from './group-windows.ts'
-import { equatesAll, joinedScope } from './joins.ts'
+import { joinedScope } from './joins.ts'
 import { OperatorPlanner, type QueryPart, RESULT } from './operator-planner.ts'
 import { type OperatorSpec, type PlannedWindow, Reads } from './reads.ts'
 import { placeOf, unboundedState, undeclaredError } from './refusals.ts'
 import {
   areSameBound,
-  columnIn,
   columnOf,
   columnReference,
   conjunctsOf,
@@ -64,12 +64,6 @@ export interface Catalog {
   readonly changelogs: ReadonlyMap<TopicTable, TopicTable>
   /** The columns of a table that can differ between two records with the same fields. */
   volatileColumns(table: TopicTable): readonly string[]
-}
-
-/** A view with all versions of a table, and the times from which and until which each is valid. */
-export interface PlannedVersions {
-  readonly name: string
-  readonly table: TopicTable
 }
 
 interface Context extends QueryPart {
@@ -451,8 +445,11 @@ export class QueryPlanner {
       reads: new Reads(),
       readsChanges: context.readsChanges || left.changes === true,
     }
-    let right =
-      (asOf && this.#versions(node, asOf, left, second)) ?? this.#from(node, 'right', second, [])
+    const view = `${this.#prefix}_versions_${this.versions.length}`
+    const versions =
+      asOf && planAsOfJoin(node, asOf, [left, first.reads], this.#catalog.tables, view)
+    if (versions) second.reads.tables.add(versions.table)
+    let right = versions?.scope ?? this.#from(node, 'right', second, [])
     if (right.changes && left.kind === 'table') {
       node['left'] = written
       first.reads = new Reads()
@@ -472,16 +469,11 @@ export class QueryPlanner {
     const kinds = [left.kind, right.kind]
     if (kinds.includes('rows') && !kinds.includes('table')) {
       const expressions = expressionsOf({ conditions })
-      const scope = planStreamJoin(
-        context,
-        this.operators,
-        node,
-        [
-          [left, first.reads],
-          [right, second.reads],
-        ],
-        filters,
-      )
+      const sides: [[Scope, Reads], [Scope, Reads]] = [
+        [left, first.reads],
+        [right, second.reads],
+      ]
+      const scope = planStreamJoin(context, this.operators, node, sides, filters)
       this.#expressions(expressions, scope, context)
       return scope
     }
@@ -494,6 +486,7 @@ export class QueryPlanner {
     if (node['ref_type'] === 'NATURAL') this.usedColumns = undefined
     for (const name of textsOf(node, 'using_columns')) this.usedColumns?.add(foldName(name))
     this.#expressions(expressionsOf({ condition: node['condition'] }), scope, context)
+    if (versions) this.versions.push(versions.finish())
     return scope
   }
 
@@ -507,66 +500,6 @@ export class QueryPlanner {
     const input = { from: join[key], scope: side }
     const { from, scope } = this.operators.stable(place, input, { on: join['condition'] })
     join[key] = from
-    return scope
-  }
-
-  /**
-   * Turns FOR SYSTEM_TIME into an ASOF join with the versions of the table. Returns undefined, and
-   * changes nothing, if the join needs only the latest rows.
-   */
-  #versions(join: SyntaxNode, asOf: AsOf, left: Scope, context: Context): Scope | undefined {
-    const { sql, at, time } = asOf
-    const right = childOf(join, 'right')
-    const name = String(
-      childOf(childOf(childOf(right, 'subquery'), 'node'), 'from_table')?.['table_name'],
-    )
-    const table = this.#catalog.tables.get(foldName(name))
-    if (table === undefined || table.primaryKey.length === 0) {
-      throw sql.errorAt(
-        at,
-        `FOR SYSTEM_TIME needs a table with a PRIMARY KEY, and ${name} has none`,
-      )
-    }
-    const column = columnIn(left, time)
-    if (time.length > 0 && column === undefined) {
-      throw sql.errorAt(at, `${time.join('.')} is not a column of the other side of the join`)
-    }
-    if (!column || column.role?.kind === 'clock' || !table.watermark) return undefined
-    const alias = String(right?.['alias'])
-    const view = `${this.#prefix}_versions_${this.versions.length}`
-    const [from, until] = [`${view}_from`, `${view}_until`]
-    const columns = table.columns.map(({ name }) => ({ name, role: undefined }))
-    const scope: Scope = {
-      kind: 'table',
-      columns,
-      items: [{ alias, columns, hidden: [from, until] }],
-    }
-    const conditions = conjunctsOf(childOf(join, 'condition'))
-    if (
-      !/^(INNER|LEFT)$/.test(String(join['join_type'])) ||
-      !equatesAll(scope, table.primaryKey, conditions)
-    ) {
-      const key = table.primaryKey.join(', ')
-      throw sql.errorAt(at, `FOR SYSTEM_TIME needs a JOIN or LEFT JOIN ON the primary key (${key})`)
-    }
-    const compare = (type: string, bound: string) => ({
-      class: 'COMPARISON',
-      type,
-      left: columnReference(...time),
-      right: columnReference(bound),
-    })
-    // ASOF takes one bare inequality.
-    const wrapped = [...conditions, compare('COMPARE_LESSTHAN', until)].map((each) =>
-      each['type'] === 'COMPARE_EQUAL'
-        ? each
-        : { class: 'OPERATOR', type: 'OPERATOR_COALESCE', children: [each, structuredClone(each)] },
-    )
-    const children = [compare('COMPARE_GREATERTHANOREQUALTO', from), ...wrapped]
-    join['condition'] = allOf(children)
-    join['ref_type'] = 'ASOF'
-    join['right'] = { ...tableReference(view), alias }
-    this.versions.push({ name: view, table })
-    context.reads.tables.add(table)
     return scope
   }
 }

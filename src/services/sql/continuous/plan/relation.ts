@@ -25,8 +25,11 @@ export const RANK = -1
 
 /** What the planner knows of a column's values. */
 export interface Role {
-  /** `time` has the watermark, `clock` is PROCTIME(), and `last` is `window_time`. */
-  readonly kind: 'time' | 'clock' | 'start' | 'end' | 'last' | 'key'
+  /**
+   * `time` has the watermark, `clock` is a table's PROCTIME(), and `last` is `window_time`. `now` is
+   * PROCTIME() in a SELECT, which only windows take for a clock, so that stored operators still fit.
+   */
+  readonly kind: 'time' | 'clock' | 'now' | 'start' | 'end' | 'last' | 'key'
   /** For a `key`: the name of the operator, and which of its keys this is, or `RANK`. */
   readonly operator?: string
   readonly part?: number

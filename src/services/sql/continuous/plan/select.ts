@@ -1,6 +1,7 @@
 import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { functionName } from '../../engine/trees.ts'
 import { placeOf, unboundedState } from './refusals.ts'
 import {
   columnNamed,
@@ -33,7 +34,8 @@ export function selectedColumns(select: SyntaxNode, scope: Scope): PlannedColumn
   return childrenOf(select, 'select_list').flatMap((item) => {
     if (item['class'] === 'STAR') return starColumns(item, scope)
     const name = String(item['alias']) || textsOf(item, 'column_names').at(-1)
-    return [{ name, role: roleOf(scope, item) }]
+    const isNow = functionName(item) === 'flink_proctime' && scope.kind === 'rows' && !scope.changes
+    return [{ name, role: isNow ? { kind: 'now' } : roleOf(scope, item) }]
   })
 }
 

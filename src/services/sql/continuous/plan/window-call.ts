@@ -155,14 +155,17 @@ export function checkWindowInput(call: WindowCall, input: Scope): boolean {
   if (input.kind === 'table') throw sql.errorAt(at, 'a table with a PRIMARY KEY has no windows')
   for (const key of keys) find(key)
   const { role } = find(time)
-  const kinds = input.kind === 'rows' ? ['time', 'clock'] : ['last']
+  const kinds = input.kind === 'rows' ? ['time', 'clock', 'now'] : ['last']
   if (role === undefined || !kinds.includes(role.kind) || role.mayBeNull) {
     const name = time.written ?? time.name
     const example = `WATERMARK FOR ${name} AS ${name} - INTERVAL '5' SECOND`
-    const advice = input.kind === 'rows' ? `declare ${example}` : 'use the window_time of the input'
+    const advice =
+      input.kind === 'rows'
+        ? `declare ${example} in its table, and pass the column on unchanged. For the clock, select PROCTIME() AS ${name} just before the window`
+        : 'use the window_time of the input'
     throw sql.errorAt(time.at, `${name} has no watermark; ${advice}`)
   }
   const taken = columns.find((name) => columnNamed(input.columns, name))
   if (taken) throw sql.errorAt(at, `the input has a column ${taken} already; give it another name`)
-  return role.kind === 'clock'
+  return role.kind === 'clock' || role.kind === 'now'
 }

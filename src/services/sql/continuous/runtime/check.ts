@@ -2,8 +2,10 @@ import { parseScript } from '../../script/parse-script.ts'
 import type { SchemaFinder } from '../../topics/schema-finder.ts'
 import type { CheckedScript, CheckOptions } from '../contract.ts'
 import type { Plan } from '../plan/plan.ts'
+import type { Checkpoint } from '../state/checkpoint.ts'
 import { Workspace } from '../workspace.ts'
 import { openDataflow } from './dataflow.ts'
+import { checkFit, fittedTo, type Variant } from './fit.ts'
 
 const NO_SCHEMAS: SchemaFinder = {
   refresh: async () => undefined,
@@ -25,6 +27,17 @@ export async function checkScript(
     NO_SCHEMAS,
   )
   flow.workspace.close()
+  return summaryOf(flow.plan)
+}
+
+/** Checks a script from the network, and that it can go on from a checkpoint of another. */
+export async function checkReplacement(text: string, stored: Checkpoint): Promise<CheckedScript> {
+  const script = parseScript(text)
+  const open = async (variant: Variant) =>
+    openDataflow(await Workspace.open(), script, { isSandboxed: true, ...variant }, NO_SCHEMAS)
+  const { flow } = await fittedTo(stored, await open({ isExact: false }), open)
+  flow.workspace.close()
+  checkFit(stored, flow)
   return summaryOf(flow.plan)
 }
 

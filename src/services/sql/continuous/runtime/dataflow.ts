@@ -73,9 +73,7 @@ async function createDataflow(
       .flatMap((statement) => statement.versions)
       .flatMap((each) => (each.table === table ? [each.name] : []))
     if (!plan.statements.some((statement) => statement.streams.has(table)))
-      tables.push(
-        new KeyedTable(workspace, source, parser, versions, plan.settings.failsOnDataLoss),
-      )
+      tables.push(new KeyedTable(workspace, source, parser, versions, plan.settings))
     else streams.push(new Stream(workspace, source, parser, streams.length, paneMsOf(plan, table)))
   }
   for (const part of [...streams, ...tables]) await part.create()
@@ -91,7 +89,7 @@ async function createDataflow(
       if (each) windowed.push(each)
       else await createImmediateViews(workspace, statement)
       const chain = new OperatorChain(plan, statement, each)
-      await chain.create(workspace, stages.length)
+      await chain.create(workspace, stages.length, tables)
       chains.push(chain)
       for (const stage of chain.stages) stages.push(stage)
       await workspace.columnsOf(statement.sink.select(statement.query))

@@ -4,22 +4,22 @@ import type { Finding } from '../../../notices/notice.ts'
 import { type QueryStatus, type RunOptions, StateError } from '../contract.ts'
 import type { Feed } from '../input/feed.ts'
 import { Fetcher, type OnGap, untilEnd } from '../input/fetcher.ts'
+import { rewound } from '../input/stream-partition.ts'
 import type { Writer } from '../output/writer.ts'
+import { scriptDigestOf } from '../plan/digest.ts'
 import { ofScript } from '../plan/findings.ts'
+import { MAX_FUTURE_MS } from '../plan/settings.ts'
 import { hasChangeEvents } from '../plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
-import {
-  CHECKPOINT_KEY,
-  type Checkpoint,
-  checkLayout,
-  encodeCheckpoint,
-} from '../state/checkpoint.ts'
+import { CHECKPOINT_KEY, type Checkpoint, encodeCheckpoint } from '../state/checkpoint.ts'
 import type { QueryState } from '../state/query-state.ts'
-import { additionsTo, checkOwners } from '../state/stored-statements.ts'
-import { alignWatermarks, NO_PROGRESS, slowest } from '../windows/watermarks.ts'
+import { additionsTo, keepsKeyTtl } from '../state/stored-statements.ts'
+import { alignWatermarks, NO_PROGRESS } from '../windows/watermarks.ts'
 import type { Dataflow } from './dataflow.ts'
+import { checkFit, type Variant } from './fit.ts'
 import { Processor } from './processor.ts'
 import { Results } from './results.ts'
+import { holderOf, timeFindings } from './time-findings.ts'
 
 /** A batch takes some milliseconds however small it is, so records are collected for this long. */
 const STEP_MS = 100
@@ -30,21 +30,17 @@ const DISCOVERY_MS = 2_000
 /** A quiet query commits this often, since a transactional id that is not used expires. */
 const KEEP_ALIVE_MS = 3_600_000
 const MAX_WAIT_MS = 500
-/** After this time without records, the status names a partition that holds windows open. */
-const HOLDING_MS = 5_000
+const KEPT_TTL =
+  "this query began in a release in which each record renewed the time to live of its whole key. It goes on so until its script is changed. Add SET 'ottla.state.ttl.scope' = 'key' to keep that, or 'entry' for Flink's rule"
 const IDLE_TOMBSTONE =
   'a tombstone has found no row. If the keys of the records differ from the PRIMARY KEY, it cannot ' +
   'delete a row that an earlier release has read. Reset the query to get exact results'
 
 /** The stored state that an `Execution` begins with. */
-export interface Start {
+export interface Start extends Variant {
   /** A script that only prints, or reads no stream, has no state and always begins anew. */
   readonly state?: QueryState | undefined
   readonly stored?: Checkpoint | undefined
-  /** The value for `Checkpoint.isExact`. */
-  readonly isExact: boolean
-  /** The value for `PlanOptions.dividesAsDouble`. */
-  readonly dividesAsDouble?: boolean
 }
 
 /** One attempt to run a script: from its last checkpoint to its end, a stop or an error. */
@@ -56,6 +52,8 @@ export class Execution {
   readonly #start: Start
   /** The findings about the script, which last for the whole run. */
   readonly #ofScript: Finding[]
+  /** The value for `Checkpoint.keyTtlScript`. */
+  readonly #keyTtlScript: string | null
   readonly #results: Results
   readonly #processor: Processor
   readonly #fetcher: Fetcher
@@ -78,7 +76,12 @@ export class Execution {
     this.#writer = writer
     this.#options = options
     this.#start = start
-    this.#ofScript = [...flow.plan.findings]
+    const keepsRule = keepsKeyTtl(flow.plan, start.stored)
+    this.#keyTtlScript = keepsRule ? scriptDigestOf(flow.plan.sql) : null
+    this.#ofScript = [
+      ...flow.plan.findings,
+      ...ofScript('advice', keepsRule ? KEPT_TTL : undefined),
+    ]
     this.#results = new Results(client, flow, writer, options.onRows)
     const idleTimes = flow.streams.map(({ table }) => Math.ceil(table.idleMs / 4) || MAX_WAIT_MS)
     this.#fetcher = new Fetcher(client, {
@@ -102,7 +105,7 @@ export class Execution {
     return {
       phase: this.#phase,
       watermarkMs: watermark > NO_WATERMARK && watermark < LAST_WATERMARK ? watermark : undefined,
-      heldBy: this.#heldBy(),
+      heldBy: holderOf(this.#flow)?.place,
       lag: this.#feeds.reduce((sum, { lag = 0 }) => sum + lag, 0),
       stateRows: [...windows, ...tables, ...stages.map(({ operator }) => operator)].reduce(
         (sum, { rowCount }) => sum + rowCount,
@@ -135,6 +138,7 @@ export class Execution {
   get #findings(): Finding[] {
     const { streams, tables, stages } = this.#flow
     const all = [...streams, ...tables].flatMap(({ findings }) => findings)
+    all.push(...timeFindings(this.#flow, this.#client.world.clock))
     const mayMissRows =
       !this.#start.isExact &&
       stages.some(
@@ -158,19 +162,12 @@ export class Execution {
 
   /** Restores the state, and commits a checkpoint. Resolves to false if the query was stopped. */
   async #restore(): Promise<boolean> {
-    const { streams, tables, windowed, stages, layout, statements, workspace } = this.#flow
+    const { streams, tables, windowed, stages, workspace } = this.#flow
     const { state, stored } = this.#start
     if (stored !== undefined) {
-      checkLayout(stored.layout, layout)
-      checkOwners(stored.statements ?? statements, statements)
+      checkFit(stored, this.#flow)
       this.#results.counts = { ...stored.counts }
       this.#committed = stored.counts
-      if (stored.isFinished && windowed.length > 0) {
-        const reason = 'the query has read its bounded input and closed all windows'
-        if (streams.some(({ table }) => table.end === undefined)) {
-          throw new StateError(`${reason}, so it cannot go on. Reset it, or give it a new name`)
-        }
-      }
     }
     this.#report()
     for (const [index, statement] of windowed.entries()) {
@@ -178,10 +175,13 @@ export class Execution {
     }
     for (const keyed of tables)
       keyed.restore(stored?.tables.find(({ topic }) => topic === keyed.table.topic))
+    const latestMs = this.#rewindsAfter()
     for (const [index, stream] of streams.entries()) {
       const metadata = await this.#processor.metadataOf(stream.table)
       const hasNewEnd = stored?.isFinished === true && windowed.length === 0
-      await stream.start(this.#client, metadata, stored?.streams[index], hasNewEnd, this.#refuseGap)
+      const own = stored?.streams[index]
+      const from = own && { ...own, partitions: own.partitions.map((it) => rewound(it, latestMs)) }
+      await stream.start(this.#client, metadata, from, hasNewEnd, this.#refuseGap)
     }
     for await (const { key, value } of state?.liveRecords() ?? []) {
       for (const window of windowed.flatMap(({ windows }) => windows))
@@ -190,6 +190,9 @@ export class Execution {
       if (this.#isStopped) return false
     }
     for (const stage of stages) stage.measure()
+    let isRewound = false
+    for (const chain of this.#flow.chains)
+      isRewound = (await chain.rewind(latestMs, this.#client.world.clock.now())) || isRewound
     for await (const _ of untilEnd(this.#client, this.#feeds, {
       maxBytes: workspace.batchBytes,
       onGap: this.#refuseGap,
@@ -209,8 +212,18 @@ export class Execution {
     this.#ofScript.push(...ofScript('advice', warning))
     await this.#processor.runConstants(constants)
     // This commit stores the starting offsets, so that a restart does not look up `latest-offset`.
-    await this.#commit('running')
+    await this.#commit('running', isRewound)
     return true
+  }
+
+  /**
+   * Returns the time after which stored watermarks are set back. Only lowering `ottla.max-future`
+   * does that, so that a start with a wrong clock opens no window again.
+   */
+  #rewindsAfter(): number {
+    const { maxFutureMs } = this.#flow.plan.settings
+    const isLowered = maxFutureMs < (this.#start.stored?.maxFutureMs ?? MAX_FUTURE_MS)
+    return isLowered ? this.#client.world.clock.now() + maxFutureMs : Infinity
   }
 
   async #follow(): Promise<void> {
@@ -220,16 +233,21 @@ export class Execution {
       clock.monotonicMs(),
       clock.monotonicMs(),
     ]
-    let hasChanged = false
+    let [hasChanged, triedMs] = [false, -Infinity]
+    const { ttlScope = this.#keyTtlScript === null ? 'entry' : 'key' } = this.#flow.plan.settings
+    const expiresEntries = ttlScope === 'entry'
     while (!this.#isStopped) {
       const fetcher = this.#fetcher
-      const untilStepMs = () => steppedMs + STEP_MS - clock.monotonicMs()
+      const untilStepMs = () =>
+        (fetcher.hasReady ? steppedMs : triedMs) + STEP_MS - clock.monotonicMs()
       if (fetcher.queuedBytes === 0 && !this.#isAtEnd())
         await fetcher.next(hasChanged ? STEP_MS : DISCOVERY_MS)
-      while (fetcher.queuedBytes > 0 && !fetcher.isFull && untilStepMs() > 0)
+      // Records that wait are looked at again after each step's time.
+      while (fetcher.queuedBytes > 0 && !(fetcher.hasReady && fetcher.isFull) && untilStepMs() > 0)
         await fetcher.next(untilStepMs())
       const nowMs = clock.monotonicMs()
-      const hasStepped = await this.#processor.step(() => fetcher.fetchMore())
+      triedMs = nowMs
+      const hasStepped = await this.#processor.step(expiresEntries, () => fetcher.fetchMore())
       for (const stream of this.#flow.streams) stream.advance(clock.now())
       if (this.#isAtEnd()) return this.#commit('finished')
       alignWatermarks(this.#flow.windowed.map(({ partitions }) => partitions))
@@ -266,7 +284,7 @@ export class Execution {
     return this.#feeds.reduce((sum, { offset }) => sum + offset, ofTables)
   }
 
-  async #commit(phase: QueryStatus['phase']): Promise<void> {
+  async #commit(phase: QueryStatus['phase'], isWhole = false): Promise<void> {
     const [{ state }, writer] = [this.#start, this.#writer]
     const { windowed, stages, workspace } = this.#flow
     const isDeleted = (await state?.isDeleted()) ?? false
@@ -279,8 +297,8 @@ export class Execution {
     if (state !== undefined && writer !== undefined) {
       const store = (key: string, value: Buffer | null) => writer.send([state.record(key, value)])
       for (const window of windowed.flatMap(({ windows }) => windows))
-        await window.save(store, isDeleted)
-      for (const stage of stages) await stage.save(store, isDeleted)
+        await window.save(store, isWhole || isDeleted)
+      for (const stage of stages) await stage.save(store, isWhole || isDeleted)
       await store(CHECKPOINT_KEY, encodeCheckpoint(checkpoint))
     }
     await writer?.commit()
@@ -313,6 +331,8 @@ export class Execution {
       isExact: this.#start.isExact,
       dividesExactly: !this.#start.dividesAsDouble,
       wholeFrom: this.#start.state?.wholeFrom ?? 0,
+      maxFutureMs: this.#flow.plan.settings.maxFutureMs,
+      keyTtlScript: this.#keyTtlScript,
     }
   }
 
@@ -321,21 +341,6 @@ export class Execution {
     const text = JSON.stringify(status)
     if (text !== this.#reported) this.#options.onStatus?.(status)
     this.#reported = text
-  }
-
-  #heldBy(): QueryStatus['heldBy'] {
-    for (const chain of this.#flow.chains) {
-      const { partitions = [], progress = NO_PROGRESS } = chain.windowed ?? {}
-      const feed = slowest(partitions)?.feed
-      if (feed === undefined || feed.quietMs < HOLDING_MS) continue
-      const watermark = partitions.reduce(
-        (most, each) => Math.max(most, each.watermark),
-        NO_WATERMARK,
-      )
-      const isAhead = watermark > progress.watermark && chain.changesAt({ watermark, turn: 0 })
-      if (isAhead) return { topic: feed.topic, partition: feed.partition }
-    }
-    return undefined
   }
 
   readonly #refuseGap: OnGap = (feed, startOffset) => {

@@ -1,10 +1,13 @@
 import { errorText } from '../../../../base/error-text.ts'
 import { pushAll } from '../../../../base/push-all.ts'
 import type { Clock } from '../../../../env/env.ts'
+import { printQuery } from '../../engine/syntax-tree.ts'
+import type { KeyedTable } from '../input/keyed-table.ts'
 import { compile } from '../operators/compile.ts'
 import { type Downstream, Stage } from '../operators/stage.ts'
 import type { Plan, StatementPlan } from '../plan/plan.ts'
 import { followsWatermark, type PlannedOperator, type Reads } from '../plan/reads.ts'
+import { RECORD } from '../plan/relation.ts'
 import { hasOneKey } from '../plan/time-to-live.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
@@ -13,12 +16,16 @@ import type { RecordPosition } from '../windows/window-rows.ts'
 import type { WindowedStatement } from '../windows/windowed-statement.ts'
 import type { Workspace } from '../workspace.ts'
 
+/** A watermark is set back to this long ago, for the records that came during the restart. */
+const REWIND_MARGIN_MS = 60_000
 const NOT_LATERAL =
   'A subquery that ranks or aggregates a stream cannot use the tables around it, even with LATERAL. ' +
   'Give it PARTITION BY or GROUP BY, and join it by that key'
 
 export interface ChainContext extends Pick<Downstream, 'isCaughtUp'> {
   readonly clock: Pick<Clock, 'now'>
+  /** Whether the time to live applies to each entry of the state, and not to whole keys. */
+  readonly expiresEntries: boolean
   /** Runs the statement's own query, and writes its rows. */
   emit(): Promise<void>
   checkMemory(): void
@@ -34,6 +41,9 @@ export class OperatorChain {
   readonly stages: Stage[] = []
   readonly windowed: WindowedStatement | undefined
   readonly #plan: Plan
+  /** Each notes the records of its input whose versions in a joined table are no longer kept. */
+  readonly #probes: { readonly reads: Reads; run(): Promise<void> }[] = []
+  readonly #late: RecordPosition[] = []
 
   constructor(plan: Plan, statement: StatementPlan, windowed: WindowedStatement | undefined) {
     this.#plan = plan
@@ -47,7 +57,12 @@ export class OperatorChain {
   }
 
   /** Creates the stages and windows. `firstNumber` counts the operators of earlier statements. */
-  async create(workspace: Workspace, firstNumber: number): Promise<void> {
+  async create(
+    workspace: Workspace,
+    firstNumber: number,
+    tables: readonly KeyedTable[],
+  ): Promise<void> {
+    await this.#createProbes(workspace, tables)
     for (const isAfter of [false, true]) {
       if (isAfter) await this.windowed?.create()
       for (const plan of this.statement.operators.filter(
@@ -81,7 +96,8 @@ export class OperatorChain {
   }
 
   collectors(isChosen: (reads: Reads) => boolean): (() => Promise<void>)[] {
-    return this.stages.flatMap((stage) => stage.collectors(isChosen))
+    const probes = this.#probes.filter(({ reads }) => isChosen(reads)).map(({ run }) => run)
+    return [...this.stages.flatMap((stage) => stage.collectors(isChosen)), ...probes]
   }
 
   /** Returns the progress of the windows that the partitions' watermarks allow at the moment. */
@@ -94,6 +110,19 @@ export class OperatorChain {
     return next === before
       ? progress
       : { ...next, watermark: shifted(next.watermark, -windowDelayMs) }
+  }
+
+  /** Sets a restored watermark after `latestMs` back to the present. Resolves to whether it did. */
+  async rewind(latestMs: number, nowMs: number): Promise<boolean> {
+    const { windowed } = this
+    const { watermark } = windowed?.progress ?? NO_PROGRESS
+    if (!windowed || watermark <= latestMs || watermark === LAST_WATERMARK) return false
+    // Stored rows of closed windows must go before their windows are open again.
+    await windowed.endRestore()
+    windowed.progress = { watermark: Math.floor(nowMs) - REWIND_MARGIN_MS, turn: 0 }
+    for (const stage of this.stages)
+      stage.operator.watermark = this.#watermarkOf(stage, windowed.progress)
+    return true
   }
 
   /** Whether advancing to `to` could produce rows, or show that a record is late. */
@@ -125,7 +154,8 @@ export class OperatorChain {
     const late: RecordPosition[] = []
     for (const isAfter of [false, true]) {
       for (const stage of this.stages.filter(({ plan }) => isAfterWindows(plan) === isAfter)) {
-        await stage.run(nowMs, this.#ttlMsOf(stage.plan), this.#watermarkOf(stage, to), downstream)
+        const ttl = { ms: this.#ttlMsOf(stage.plan), isByEntry: context.expiresEntries }
+        await stage.run(nowMs, ttl, this.#watermarkOf(stage, to), downstream)
         for (const { slot, offset } of stage.operator.output.late.splice(0))
           late.push([slot, offset])
       }
@@ -134,7 +164,23 @@ export class OperatorChain {
       }
       if (!isAfter) await windowed?.advance(to, () => passOn(({ windows }) => windows.size > 0))
     }
-    return late
+    return [...late, ...this.#late.splice(0)]
+  }
+
+  async #createProbes(workspace: Workspace, tables: readonly KeyedTable[]): Promise<void> {
+    for (const { late, table } of this.statement.versions) {
+      if (late === undefined) continue
+      const sql = `SELECT ${RECORD}.slot, ${RECORD}."offset"
+        FROM (${await printQuery(workspace.database, late.select)})`
+      const keyed = tables.find((each) => each.table === table)
+      const run = async () => {
+        if (keyed?.forgottenTo === NO_WATERMARK) return
+        const [slots = [], offsets = []] = await workspace.numbers(sql)
+        for (const [at, slot] of slots.entries())
+          if (slot >= 0) this.#late.push([slot, offsets[at]!])
+      }
+      this.#probes.push({ reads: late.reads, run })
+    }
   }
 
   #watermarkOf({ plan, inputDelayMs }: Stage, { watermark }: Progress): number {

@@ -4,14 +4,17 @@ import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import { timestampText } from '../../topics/scalar-texts.ts'
 import { Batch } from '../input/batch.ts'
 import type { Feed } from '../input/feed.ts'
-import type { Stream } from '../input/stream.ts'
+import type { KeyedTable } from '../input/keyed-table.ts'
+import { SLOTS_PER_STREAM, type Stream } from '../input/stream.ts'
 import { type TopicMetadata, topicMetadata } from '../input/topic-offsets.ts'
+import type { Admission } from '../input/waiting-records.ts'
 import { checkStateLimit } from '../operators/state-limit.ts'
 import type { StatementPlan } from '../plan/plan.ts'
-import type { TopicTable } from '../plan/topic-table.ts'
+import { isTable, type TopicTable } from '../plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import { SessionWindows } from '../windows/session-windows.ts'
+import { limitFastPartitions } from '../windows/watermarks.ts'
 import type { RecordPosition } from '../windows/window-rows.ts'
 import { valueFailure } from '../workspace.ts'
 import type { Dataflow } from './dataflow.ts'
@@ -28,6 +31,8 @@ export class Processor {
   readonly #results: Results
   readonly #onFeed: (feed: Feed) => void
   readonly #batchSize: BatchSize
+  /** The streams whose times matter to a statement, each with the tables that it waits for. */
+  readonly #timed = new Map<Stream, readonly KeyedTable[]>()
 
   /** `onFeed` is called with the feed of each new partition. */
   constructor(client: KafkaClient, flow: Dataflow, results: Results, onFeed: (feed: Feed) => void) {
@@ -36,6 +41,13 @@ export class Processor {
     this.#results = results
     this.#onFeed = onFeed
     this.#batchSize = new BatchSize(flow.workspace.batchBytes)
+    for (const stream of flow.streams.filter(({ table }) => !isTable(table))) {
+      const own = flow.chains.filter(({ statement }) => statement.streams.has(stream.table))
+      const joined = own.flatMap(({ statement }) => statement.versions.map(({ table }) => table))
+      const tables = flow.tables.filter(({ table }) => joined.includes(table))
+      if (tables.length > 0 || own.some(({ windowed }) => windowed?.isByClock === false))
+        this.#timed.set(stream, tables)
+    }
   }
 
   async metadataOf({ topic, at }: TopicTable): Promise<TopicMetadata> {
@@ -54,11 +66,17 @@ export class Processor {
   /** Reads the keyed tables to their ends, so that they have all that was written before now. */
   async readTables(): Promise<void> {
     const { tables, streams, windowed } = this.#flow
-    const watermarks = streams.flatMap(({ partitions }) =>
-      partitions.map(({ watermark }) => watermark),
+    // A partition without a watermark needs all versions, unless it is known to have no records.
+    const watermarks = streams.flatMap(({ partitions, table }) =>
+      partitions
+        .filter(
+          ({ watermark, feed }) =>
+            watermark !== NO_WATERMARK || (table.watermark && (feed.quietMs === 0 || feed.isHeld)),
+        )
+        .map(({ sharedWatermark }) => sharedWatermark),
     )
     const behind = [
-      ...watermarks.filter((each) => each !== NO_WATERMARK),
+      ...watermarks,
       ...windowed.flatMap((each) => streams.map((stream) => each.openFrom(stream))),
     ]
     const earliest = behind.reduce((least, each) => Math.min(least, each), LAST_WATERMARK)
@@ -78,16 +96,17 @@ export class Processor {
   async replay(stream: Stream): Promise<void> {
     const batch = this.#take(stream, false)
     if (batch.count === 0) return
-    await this.#load(stream, batch)
+    await stream.load(batch, LAST_WATERMARK, undefined)
     await this.#fillWindows(stream, batch, true)
     await stream.unload()
     this.#batchSize.adapt([batch])
   }
 
   /** Processes a batch of each stream, and closes windows. Resolves to whether anything changed. */
-  async step(onTaken: () => void): Promise<boolean> {
+  async step(expiresEntries: boolean, onTaken: () => void): Promise<boolean> {
     const { streams, windowed, chains, stages, workspace, plan } = this.#flow
     const hasDeadLetters = (plan.settings.lateTopic ?? plan.settings.unreadableTopic) !== undefined
+    await this.#admitWaiting()
     const batches = streams.map((stream) => this.#take(stream, hasDeadLetters))
     onTaken()
     const hasRecords = batches.some(({ count }) => count > 0)
@@ -98,7 +117,10 @@ export class Processor {
       if (batch !== undefined && batch.count > 0) pushAll(late, await this.#process(stream, batch))
     }
     this.#batchSize.adapt(batches)
-    for (const statement of windowed) await statement.readClock(this.#client.world.clock.now())
+    const nowMs = this.#client.world.clock.now()
+    for (const { partitions } of this.#timed.keys())
+      limitFastPartitions(partitions, nowMs, plan.settings.maxAheadMs)
+    for (const statement of windowed) await statement.readClock(nowMs)
     const moving = chains.filter(
       (chain) => chain.windowed && chain.nextProgress() !== chain.windowed.progress,
     )
@@ -116,13 +138,14 @@ export class Processor {
       const context = {
         clock: this.#client.world.clock,
         isCaughtUp,
+        expiresEntries,
         emit: () => this.#emit(chain.statement),
         checkMemory: () => checkStateLimit(stages, workspace.memoryBytes),
       }
       const advance = async () => pushAll(late, await chain.advance(to, context))
       await this.#explained(chain.statement, advance, to)
     }
-    await this.#results.late(late, batches)
+    this.#noteLate(await this.#results.late(late, batches))
     for (const window of windowed.flatMap(({ windows }) => windows)) {
       if (late.length > 0 && window instanceof SessionWindows) await window.noteCounted(late)
     }
@@ -134,14 +157,60 @@ export class Processor {
     return new Batch(feeds, this.#batchSize.bytes, keepsRecords || stream.parser.needsRecords)
   }
 
-  #load(stream: Stream, batch: Batch): Promise<void> {
-    return stream.load(batch, this.#client.world.clock.now(), this.#flow.plan.settings.maxFutureMs)
+  #admissionOf(stream: Stream): Admission {
+    const { clock } = this.#client.world
+    const { maxAheadMs, maxFutureMs } = this.#flow.plan.settings
+    const [tables = [], { watermark }] = [this.#timed.get(stream), stream.table]
+    return {
+      maxAheadMs,
+      delayMs: watermark?.delayMs ?? 0,
+      nowMs: clock.now(),
+      monotonicMs: clock.monotonicMs(),
+      latestMs: clock.now() + maxFutureMs,
+      awaitedTable(time, timestampMs) {
+        for (const keyed of tables) {
+          if (keyed.watermark?.hasReached(watermark ? time : timestampMs, timestampMs) === false)
+            return keyed.table.topic
+        }
+        return undefined
+      },
+    }
+  }
+
+  async #admitWaiting(): Promise<void> {
+    const streams = [...this.#timed.keys()]
+    const waits = streams.flatMap(({ partitions }) => partitions.map(({ waiting }) => waiting.wait))
+    if (waits.some((wait) => wait?.table !== undefined)) await this.readTables()
+    for (const stream of streams)
+      await stream.admitWaiting(this.#admissionOf(stream), this.#batchSize.bytes)
+  }
+
+  /** Tells the streams of their late records, whose numbers are given by slot. */
+  #noteLate(counts: ReadonlyMap<number, number>): void {
+    const { streams, windowed, plan } = this.#flow
+    const { clock } = this.#client.world
+    const presentTo = clock.now() + plan.settings.maxAheadMs
+    for (const [index, stream] of streams.entries()) {
+      const own = [...counts].filter(([slot]) => Math.floor(slot / SLOTS_PER_STREAM) === index)
+      const late = own.reduce((sum, [, count]) => sum + count, 0)
+      stream.lateShare.add(0, late, clock.monotonicMs())
+      if (late === 0 || stream.earliestTime > presentTo) continue
+      const watermarks = [
+        ...own.map(([slot]) => stream.partitions[slot % SLOTS_PER_STREAM]?.watermark ?? 0),
+        ...windowed.flatMap((each) =>
+          each.plan.streams.has(stream.table) ? each.progress.watermark : [],
+        ),
+      ]
+      stream.isStuck ||= watermarks.some((each) => each > presentTo && each < LAST_WATERMARK)
+    }
   }
 
   async #process(stream: Stream, batch: Batch): Promise<RecordPosition[]> {
     const { plan, texts, chains } = this.#flow
-    this.#results.counts.read += batch.count
-    await this.#load(stream, batch)
+    const [read, admission] = [stream.countNew(batch), this.#admissionOf(stream)]
+    this.#results.counts.read += read
+    stream.lateShare.add(read, 0, admission.monotonicMs)
+    await stream.load(batch, admission.latestMs, this.#timed.has(stream) ? admission : undefined)
     for (const chain of chains) {
       const { kind, streams, reads, windows, sink, query, at } = chain.statement
       for (const collect of chain.collectors((input) => input.streams.has(stream.table))) {

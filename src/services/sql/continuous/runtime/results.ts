@@ -13,7 +13,7 @@ import type { TopicTable } from '../plan/topic-table.ts'
 import type { RecordPosition } from '../windows/window-rows.ts'
 import type { Dataflow } from './dataflow.ts'
 
-const LATE = 'it is late: its windows have closed'
+const LATE = 'it is late: its windows have closed, or the version that it joins is gone'
 
 /** Counts what a query finds, and sends it to its topics or to `onRows`. */
 export class Results {
@@ -62,12 +62,17 @@ export class Results {
     await this.#writer?.send(letters)
   }
 
-  /** Counts late records, and writes their dead letters. One not in `batches` is fetched again. */
-  async late(places: readonly RecordPosition[], batches: readonly Batch[]): Promise<void> {
+  /**
+   * Counts late records, and writes their dead letters. One not in `batches` is fetched again.
+   * Resolves to their number for each slot.
+   */
+  async late(places: readonly RecordPosition[], batches: readonly Batch[]) {
+    const counts = new Map<number, number>()
     const target = this.#flow.plan.settings.lateTopic
     for (const [slot, own] of groupBy(places, ([each]) => each)) {
       const offsets = new Set(own.map(([, offset]) => offset))
       this.counts.late += offsets.size
+      counts.set(slot, offsets.size)
       if (target === undefined) continue
       const [stream, partition] = [Math.floor(slot / SLOTS_PER_STREAM), slot % SLOTS_PER_STREAM]
       const topic = this.#flow.streams[stream]?.table.topic ?? ''
@@ -79,5 +84,6 @@ export class Results {
         [...earlier, ...near].map((record) => deadLetter(target, record, LATE)),
       )
     }
+    return counts
   }
 }

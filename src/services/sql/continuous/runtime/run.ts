@@ -8,7 +8,7 @@ import {
 import type { Timer } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
 import { isTemporary } from '../../../jobs/temporary-errors.ts'
-import { duckDbFailure, SqlError } from '../../engine/sql-error.ts'
+import { duckDbFailure } from '../../engine/sql-error.ts'
 import { parseScript } from '../../script/parse-script.ts'
 import type { Script } from '../../script/script.ts'
 import { schemasInCluster } from '../../topics/schema-finder.ts'
@@ -27,6 +27,7 @@ import { Workspace } from '../workspace.ts'
 import { summaryOf } from './check.ts'
 import { type Dataflow, openDataflow } from './dataflow.ts'
 import { Execution, type Start } from './execution.ts'
+import { fittedTo, type Variant } from './fit.ts'
 
 const RESTART_PAUSE_MS = 500
 /** How long a stop waits for the cluster to take the last commit. */
@@ -113,20 +114,11 @@ class Run {
         await prepareTopics(client, flow.plan)
         this.#writer = await Writer.takeOver(client, name)
       }
-      const start = await this.#start(flow)
-      if (start.dividesAsDouble) {
-        flow.workspace.close()
-        flow = await this.#open({ ...start, isExact: false })
-      }
-      const { warning, stateTtlMs } = flow.plan
-      const needsExact = start.isExact && (warning !== undefined || stateTtlMs > 0)
-      const exact = needsExact ? await this.#openExact(start) : flow
-      if (exact !== undefined && exact !== flow) {
-        flow.workspace.close()
-        flow = exact
-      }
-      const isExact = start.isExact && exact !== undefined
-      execution = new Execution(client, flow, { ...start, isExact }, this.#writer, this.#options)
+      const { state, stored } = await this.#stateOf(flow)
+      const fitted = await fittedTo(stored, flow, (how) => this.#open(how), this.#options.isJob)
+      flow = fitted.flow
+      const start = { state, stored, ...fitted.variant }
+      execution = new Execution(client, flow, start, this.#writer, this.#options)
       await execution.run()
       await this.#writer?.untilVisible()
       return execution.status
@@ -136,24 +128,20 @@ class Run {
     }
   }
 
-  async #open({ isExact, dividesAsDouble }: Start): Promise<Dataflow> {
+  async #open({ isExact, dividesAsDouble }: Variant): Promise<Dataflow> {
     const client = this.#client
     const { limits, isSandboxed = false, schemas = schemasInCluster(client) } = this.#options
     const workspace = await Workspace.open(limits, client.world.clock)
     return openDataflow(workspace, this.#script, { isSandboxed, isExact, dividesAsDouble }, schemas)
   }
 
-  /** Resolves to undefined for a job that was accepted, although it has no exact plan. */
-  #openExact(start: Start): Promise<Dataflow | undefined> {
-    return this.#open(start).catch((error: unknown) => {
-      if (error instanceof SqlError && this.#options.isJob && !start.stored) return undefined
-      throw error
-    })
-  }
-
-  async #start({ plan, streams, statements, layout }: Dataflow): Promise<Start> {
+  async #stateOf({
+    plan,
+    streams,
+    statements,
+  }: Dataflow): Promise<Pick<Start, 'state' | 'stored'>> {
     const inserts = plan.statements.some(({ sink }) => sink.topic !== undefined)
-    if (!inserts || streams.length === 0) return { isExact: true }
+    if (!inserts || streams.length === 0) return {}
     const { failsOnDataLoss } = plan.settings
     const storesRows = statements.some(({ hasState }) => hasState)
     const state = new QueryState(this.#client, this.#options.name)
@@ -162,13 +150,7 @@ class Run {
       const reason = 'the state of the query was deleted before it could store that again'
       throw new QueryError(`${reason}. The next run starts over, and writes all results again`)
     }
-    if (stored === undefined) return { state, isExact: true }
-    // An older query gets exact quotients too, unless it has kept some or must take them back.
-    const dividesAsDouble =
-      plan.hasQuotients &&
-      !stored.dividesExactly &&
-      (plan.statements.some(({ changes }) => changes) || String(layout) !== String(stored.layout))
-    return { state, stored, isExact: stored.isExact === true, dividesAsDouble }
+    return { state, stored }
   }
 }
 

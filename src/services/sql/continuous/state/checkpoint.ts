@@ -42,6 +42,10 @@ export interface Checkpoint {
   readonly wholeFrom?: number
   /** Format 10: whether the state has no quotient of decimals that was computed as a DOUBLE. */
   readonly dividesExactly?: boolean
+  /** Format 15: the setting `ottla.max-future` of the run. */
+  readonly maxFutureMs?: number
+  /** Format 15: the digest of a script that keeps an earlier format's time to live by key. */
+  readonly keyTtlScript?: string | null
 }
 
 export function encodeCheckpoint(checkpoint: Checkpoint): Buffer {

@@ -6,13 +6,32 @@ import { MIB } from '../../../../config/keys/row.ts'
 import { type OffsetRange, rangeOf, readState } from '../../../state/read-state.ts'
 import { ensureStateTopic } from '../../../state/topics.ts'
 import { resourcesOf, StateError } from '../contract.ts'
-import { topicMetadata } from '../input/topic-offsets.ts'
+import { offsetsAt, topicMetadata } from '../input/topic-offsets.ts'
 import { CHECKPOINT_KEY, type Checkpoint, decodeCheckpoint } from './checkpoint.ts'
 
 interface StateUse {
   /** Whether windows or operators of the query keep their rows in this topic. */
   readonly storesRows: boolean
   readonly failsOnDataLoss: boolean
+}
+
+/** Reads the last checkpoint of a query that may be running, and changes nothing. */
+export async function lastCheckpoint(client: KafkaClient, name: string) {
+  const topic = resourcesOf(name).stateTopic
+  if ((await topicMetadata(client, topic)) === undefined) return undefined
+  const [[first = 0], [end = 0]] = [
+    await offsetsAt(client, topic, 1, { mode: 'earliest-offset' }),
+    await offsetsAt(client, topic, 1, { mode: 'latest-offset' }),
+  ]
+  // Each transaction ends with a checkpoint, but the last ones may be aborted.
+  for (let [start, count] = [end, 4]; start > first; count *= 8) {
+    start = Math.max(first, end - count)
+    let latest: Buffer | null = null
+    for await (const records of readState(client, topic, { start, end }))
+      latest = records.findLast(({ key }) => String(key) === CHECKPOINT_KEY)?.value ?? latest
+    if (latest !== null) return decodeCheckpoint(latest, topic)
+  }
+  return undefined
 }
 
 /** The compacted topic with the checkpoint of a query, and with the rows that it stores. */

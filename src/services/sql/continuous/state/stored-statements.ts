@@ -2,6 +2,7 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { StateError } from '../contract.ts'
 import { offsetsAt, topicMetadata } from '../input/topic-offsets.ts'
+import { scriptDigestOf } from '../plan/digest.ts'
 import type { Plan, StatementPlan } from '../plan/plan.ts'
 import type { Checkpoint, StoredStatement } from './checkpoint.ts'
 
@@ -41,6 +42,13 @@ export async function additionsTo(
     } else constants.push(statement)
   }
   return { constants, warning }
+}
+
+/** Whether a query from before format 15 has a time to live, and still has its script. */
+export function keepsKeyTtl(plan: Plan, stored: Checkpoint | undefined): boolean {
+  if (stored === undefined || plan.stateTtlMs === 0 || plan.settings.ttlScope) return false
+  if (stored.keyTtlScript !== undefined) return stored.keyTtlScript === scriptDigestOf(plan.sql)
+  return !stored.statements || newStatements(stored.statements, plan.statements).length === 0
 }
 
 async function hasHadRecords(client: KafkaClient, topic: string | undefined): Promise<boolean> {

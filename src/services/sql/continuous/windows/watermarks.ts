@@ -15,11 +15,36 @@ export function progressOf(partitions: readonly StreamPartition[], before: Progr
   if (partitions.every(({ feed }) => feed.isAtEnd))
     return { watermark: LAST_WATERMARK, turn: LAST_TURN }
   const first = slowest(partitions)
-  const latest = partitions.reduce((most, { watermark }) => Math.max(most, watermark), NO_WATERMARK)
-  const { watermark, slot: turn } = first ?? { watermark: latest, slot: LAST_TURN }
+  const [watermark, turn] = [
+    first?.sharedWatermark ?? latestOf(partitions),
+    first?.slot ?? LAST_TURN,
+  ]
   const isAhead =
     watermark > before.watermark || (watermark === before.watermark && turn > before.turn)
   return isAhead ? { watermark, turn } : before
+}
+
+export function latestOf(partitions: readonly StreamPartition[]): number {
+  return partitions.reduce((most, each) => Math.max(most, each.sharedWatermark), NO_WATERMARK)
+}
+
+/**
+ * Keeps the partitions of a stream whose times are in the future from closing windows for the
+ * others while those are idle. A partition with a single fast clock has no record that disputes it.
+ */
+export function limitFastPartitions(
+  partitions: readonly StreamPartition[],
+  nowMs: number,
+  maxAheadMs: number,
+): void {
+  const isFast = ({ time, leadMs = 0 }: StreamPartition) =>
+    Math.max(leadMs, time - nowMs) > maxAheadMs
+  for (const partition of partitions) partition.ceiling = Infinity
+  const latest = latestOf(partitions.filter((each) => !isFast(each)))
+  if (latest === NO_WATERMARK) return
+  // The ceiling moves by the second, since each move is a commit.
+  const ceiling = Math.max(latest, Math.floor((nowMs - maxAheadMs) / 1_000) * 1_000)
+  for (const partition of partitions.filter(isFast)) partition.ceiling = ceiling
 }
 
 /** Returns the partition that holds the watermark back. `partitions` are sorted by slot. */
@@ -27,7 +52,7 @@ export function slowest(partitions: readonly StreamPartition[]): StreamPartition
   let found: StreamPartition | undefined
   for (const partition of partitions) {
     if (partition.feed.isAtEnd || partition.isIdle) continue
-    if (found === undefined || partition.watermark < found.watermark) found = partition
+    if (found === undefined || partition.sharedWatermark < found.sharedWatermark) found = partition
   }
   return found
 }
@@ -39,7 +64,8 @@ export function slowest(partitions: readonly StreamPartition[]): StreamPartition
 export function alignWatermarks(groups: readonly (readonly StreamPartition[])[]): void {
   for (const { feed } of groups.flat()) feed.isPaused = false
   for (const partitions of groups) {
-    const behind = slowest(partitions.filter(({ feed }) => feed.lag !== 0))?.watermark ?? Infinity
+    const busy = partitions.filter(({ feed }) => feed.lag !== 0 && !feed.isHeld)
+    const behind = slowest(busy)?.watermark ?? Infinity
     for (const { feed, earlierWatermark } of partitions) feed.isPaused ||= earlierWatermark > behind
   }
 }

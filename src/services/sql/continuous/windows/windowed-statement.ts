@@ -16,8 +16,8 @@ export class WindowedStatement {
   /** The window functions, each after those that it reads. */
   readonly windows: readonly WindowRows[]
   progress = NO_PROGRESS
+  readonly isByClock: boolean
   readonly #streams: readonly Stream[]
-  readonly #isByClock: boolean
   /** The time of the clock at which windows by processing time were last due. */
   #clock = NO_PROGRESS
   #isSorted = false
@@ -30,7 +30,7 @@ export class WindowedStatement {
     index: number,
   ) {
     this.plan = plan
-    this.#isByClock = plan.windows.some(({ isByClock }) => isByClock)
+    this.isByClock = plan.windows.some(({ isByClock }) => isByClock)
     this.#streams = streams.filter(({ table }) => plan.streams.has(table))
     this.windows = plan.windows.map((window, at) => {
       const keyPrefix = `rows/${index}/${at}/`
@@ -44,13 +44,13 @@ export class WindowedStatement {
 
   /** The partitions whose watermarks close the windows. */
   get partitions(): StreamPartition[] {
-    return this.#isByClock ? [] : this.#streams.flatMap(({ partitions }) => partitions)
+    return this.isByClock ? [] : this.#streams.flatMap(({ partitions }) => partitions)
   }
 
   /** The progress that is possible at the moment. It is `progress` itself if there is none. */
   get next(): Progress {
     const partitions = this.#streams.flatMap((stream) => stream.partitions)
-    if (!this.#isByClock || partitions.every(({ feed }) => feed.isAtEnd)) {
+    if (!this.isByClock || partitions.every(({ feed }) => feed.isAtEnd)) {
       return progressOf(partitions, this.progress)
     }
     return this.#clock.watermark > this.progress.watermark ? this.#clock : this.progress
@@ -59,7 +59,7 @@ export class WindowedStatement {
   /** Notes the time of the clock if a window is due. So a quiet query commits nothing. */
   async readClock(nowMs: number): Promise<void> {
     const to = { watermark: Math.floor(nowMs) - 1, turn: LAST_TURN }
-    for (const window of this.#isByClock ? this.windows : []) {
+    for (const window of this.isByClock ? this.windows : []) {
       if (await window.isDue(this.progress, to)) this.#clock = to
     }
   }
@@ -75,7 +75,7 @@ export class WindowedStatement {
       await window.create(this.progress)
       await window.defineView(false)
       const { call, isByClock, isOfWindows } = window.plan
-      const isMixed = !isOfWindows && isByClock !== this.#isByClock
+      const isMixed = !isOfWindows && isByClock !== this.isByClock
       if (isMixed || window.timeZone !== this.windows[0]?.timeZone) {
         const kinds = isMixed ? 'event time and processing time' : 'TIMESTAMP and TIMESTAMP_LTZ'
         throw call.sql.errorAt(call.at, `one statement cannot have windows over both ${kinds}`)

@@ -68,7 +68,7 @@ async function streamed(columns: string, options: string, records: readonly Reco
   for await (const _ of untilEnd(client, [partition.feed], { maxBytes: 2 ** 20 })) {
     const batch = new Batch([partition.feed], 2 ** 20, parser.needsRecords)
     if (batch.count === 0) continue
-    await stream.load(batch, 2e12, 0)
+    await stream.load(batch, 2e12, undefined)
     const query = `SELECT concat_ws(' ', ${RECORD}.offset::INT, ${RECORD}.weight::INT, ${shown}) FROM shown`
     rows.push(...(await workspace.database.rows(query)).map(String))
     reasons.push(...batch.unreadable.map(([, reason]) => reason))

@@ -133,7 +133,9 @@ it('an outer join of streams forgets, and still deletes a row of its target', as
   const latest = new Map(
     (await recordsIn(client, 'out')).map(({ key, value }) => [`${key}`, value]),
   )
-  expect([...latest].filter(([, value]) => value).map(([key]) => key)).toEqual(['{"id":"b1"}'])
+  // The row a1 has expired before its partner came, although its key was in use.
+  const kept = [...latest].filter(([, value]) => value).map(([key]) => key)
+  expect([kept, latest.get('{"id":"a2"}')]).toEqual([['{"id":"a1"}', '{"id":"b1"}'], null])
 })
 
 it.each([

@@ -105,7 +105,7 @@ it('joins the latest rows of a compacted topic, or their versions at the time of
     client,
     `CREATE TABLE orders (currency STRING, now AS PROCTIME(), ${TIMED}) ${BOUNDED};
     CREATE TABLE rates (currency STRING PRIMARY KEY NOT ENFORCED, rate INT,
-      since TIMESTAMP_LTZ(3) METADATA FROM 'timestamp', WATERMARK FOR since AS since);
+      since TIMESTAMP_LTZ(3) METADATA FROM 'timestamp', WATERMARK FOR since AS since) ${BOUNDED};
     CREATE VIEW priced AS SELECT o.ts, r.* FROM orders o
       LEFT JOIN rates FOR SYSTEM_TIME AS OF o.ts AS r ON o.currency = r.currency AND r.rate > 0;
     SELECT 'then', rate FROM priced;

@@ -1,0 +1,268 @@
+import { expect, it, onTestFinished, vi } from 'vitest'
+import type { KafkaClient } from '../../../../../src/client/kafka-client.ts'
+import type { QueryStatus } from '../../../../../src/services/sql/continuous/contract.ts'
+import {
+  BOUNDED,
+  clusterWith,
+  printed,
+  recordOf,
+  rowsIn,
+  send,
+  started,
+  store,
+} from './with-query.ts'
+
+const [SECOND, MINUTE, HOUR] = [1_000, 60_000, 3_600_000]
+const TIMED = "ts TIMESTAMP_LTZ(3), WATERMARK FOR ts AS ts - INTERVAL '5' SECOND"
+const valuesIn = async (client: KafkaClient, topic = 'out') =>
+  (await rowsIn(client, topic)).map((row) => Object.values(row ?? {}).join(' '))
+const at = (...times: number[]) => times.map((ts) => ({ ts }))
+const alerts = ({ findings }: QueryStatus) => findings.filter(({ kind }) => kind !== 'advice')
+const counting = (options = '', target = 'out') => `CREATE TABLE t (${TIMED}) ${options};
+  INSERT INTO ${target} SELECT COUNT(*) AS n FROM TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE)
+  GROUP BY window_start, window_end`
+const IDLE = "WITH ('scan.watermark.idle-timeout' = '100 ms')"
+/** A full minute, half an hour ago. */
+const START = Math.floor(Date.now() / MINUTE) * MINUTE - 30 * MINUTE
+
+/** Makes the client's time pass `factor` times as fast, so that its long waits are short. */
+function hurry({ world: { clock } }: KafkaClient, factor: number): void {
+  const [monotonicMs, fromMs] = [clock.monotonicMs.bind(clock), clock.monotonicMs()]
+  vi.spyOn(clock, 'monotonicMs').mockImplementation(
+    () => fromMs + (monotonicMs() - fromMs) * factor,
+  )
+  onTestFinished(() => void vi.restoreAllMocks())
+}
+
+const joining = (idle: string, join = 'JOIN') => `SET 'ottla.late.topic' = 'late';
+  CREATE TABLE rates (k STRING PRIMARY KEY NOT ENFORCED, rate INT, ${TIMED}) ${idle && `WITH ('scan.watermark.idle-timeout' = '${idle}')`};
+  CREATE TABLE t (k STRING, ${TIMED});
+  INSERT INTO out SELECT t.k, rate FROM t ${join} rates FOR SYSTEM_TIME AS OF t.ts ON t.k = rates.k`
+const rate = (k: string, rate: number, second: number) => ({ k, rate, ts: second * SECOND })
+const order = (k: string, second: number) => ({ k, ts: second * SECOND })
+
+it('an as-of join waits for the watermark of its table, also across a restart', async () => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  await send(client, 'rates', [rate('usd', 110, 0), rate('eur', 1, 16)])
+  await send(client, 't', [order('usd', 10), order('usd', 21), order('chf', 21)])
+  const first = started(client, joining('1 h'))
+  expect(await first.until(({ read }) => read === 3)).toMatchObject({ written: 1, lag: 2 })
+  await first.stop()
+  const second = started(client, joining('1 h'))
+  // A time from a fast clock does not end the wait, once another has followed it.
+  await send(client, 'rates', [rate('eur', 2, 7_200), rate('usd', 120, 20)])
+  await second.until(() => true)
+  await send(client, 'rates', [rate('chf', 95, 20), rate('usd', 130, 26)])
+  expect(await second.until(({ lag, written }) => lag === 0 && written > 1)).toMatchObject({
+    read: 3,
+  })
+  expect(await valuesIn(client)).toEqual(['usd 110', 'usd 120', 'chf 95'])
+})
+
+it('a seldom written table holds no join, and may yet be just behind', async () => {
+  const client = await clusterWith({ t: 1, rates: 2 })
+  await send(client, 'rates', [rate('usd', 110, 0)])
+  await send(client, 't', [order('usd', 10)])
+  const run = started(client, joining(''))
+  await run.until(({ written }) => written === 1)
+  await send(client, 't', [order('usd', 21)])
+  await run.until(({ read }) => read === 2)
+  await send(client, 'rates', [rate('usd', 120, 20)])
+  await run.until(({ written }) => written === 2)
+  expect(await valuesIn(client)).toEqual(['usd 110', 'usd 120'])
+})
+
+it('records that wait slow their stream at a limit, and all are joined', async () => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  const orders = Array.from({ length: 6_000 }, (_, n) => ({
+    ...order('usd', n / 100),
+    pad: 'x'.repeat(1_000),
+  }))
+  await send(client, 't', orders)
+  const run = started(client, joining('1 h'), { limits: { memoryBytes: 32 * 2 ** 20 } })
+  const held = await run.until(({ read }) => read > 0)
+  expect(held).toMatchObject({ written: 0, lag: 6_000 })
+  await send(client, 'rates', [rate('usd', 1, 0), rate('usd', 2, 35)])
+  expect((await run.until(({ written }) => written === 3_001)).read).toBeLessThan(6_000)
+  await send(client, 'rates', [rate('usd', 3, 99)])
+  expect(await run.until(({ lag }) => lag === 0)).toMatchObject({ read: 6_000, written: 6_000 })
+})
+
+it.each(['JOIN', 'LEFT JOIN'])('in a %s, a record whose version is gone is late', async (join) => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  await send(client, 'rates', [rate('usd', 1, 0), rate('eur', 7, 0)])
+  await send(client, 't', [order('usd', 9_000)])
+  const run = started(client, joining('10 ms', join))
+  await run.until(({ written }) => written === 1)
+  await send(client, 'rates', [rate('usd', 2, 100)])
+  await send(client, 't', [
+    order('usd', 50),
+    order('eur', 50),
+    order('usd', 100),
+    order('new', 100),
+  ])
+  expect(await run.until(({ read, lag }) => read === 5 && lag === 0)).toMatchObject({ late: 1 })
+  const unmatched = join === 'JOIN' ? [] : ['new ']
+  expect(await valuesIn(client)).toEqual(['usd 1', 'eur 7', 'usd 2', ...unmatched])
+  expect(await rowsIn(client, 'late')).toEqual([order('usd', 50)])
+})
+
+it.each([
+  ['now', Date.now() + 2 * HOUR, START],
+  ['a month ago', START - 718 * HOUR, START - 720 * HOUR],
+])(
+  'a fast clock %s makes no record late, live, after a restart and in a replay',
+  async (_, fast, start) => {
+    const client = await clusterWith({ t: 1 })
+    await send(client, 't', at(start))
+    const run = started(client, counting(IDLE))
+    await run.until(({ read }) => read === 1)
+    await send(client, 't', at(fast))
+    await run.until(({ read }) => read === 2)
+    await send(client, 't', at(start + 1, start + 2, start + 3))
+    expect(await run.until(({ read, lag }) => read === 5 && lag === 0)).toMatchObject({
+      lastUnreadable: expect.stringMatching(/^offset 1 .*ottla.max-ahead/),
+    })
+    await run.stop()
+    await send(client, 't', at(start + 4, start + MINUTE))
+    const outcome = { read: 7, late: 0, unreadable: 1 }
+    expect((await printed(client, counting(BOUNDED))).status).toMatchObject(outcome)
+    expect(
+      (await printed(client, counting(BOUNDED, 'again'), { name: 'again' })).status,
+    ).toMatchObject(outcome)
+    for (const topic of ['out', 'again']) expect(await valuesIn(client, topic)).toEqual(['5', '1'])
+  },
+)
+
+it('the records that vote may be in later batches and fetches', async () => {
+  const client = await clusterWith({ t: 2 })
+  const times = [0, 2 * HOUR, 1, 2, 3, 3 * HOUR, 3 * HOUR + 1]
+  for (const partition of [0, 1]) {
+    for (const ts of times) await send(client, 't', [{ ts, pad: 'x'.repeat(400_000) }], partition)
+  }
+  const { status } = await printed(client, counting(BOUNDED), {
+    limits: { memoryBytes: 32 * 2 ** 20 },
+  })
+  expect(status).toMatchObject({ read: 14, late: 0, unreadable: 2 })
+  expect(await valuesIn(client)).toEqual(['8', '4'])
+})
+
+it('each record after a weekend closes the windows, and all wait together', async () => {
+  const client = await clusterWith({ t: 1 })
+  hurry(client, 5)
+  await send(client, 't', at(...Array.from({ length: 50 }, (_, n) => START + (n - 50) * 60 * HOUR)))
+  const status = await started(client, counting()).until(({ written }) => written > 0)
+  expect(status).toMatchObject({ written: 49, unreadable: 0, findings: [] })
+})
+
+it('a fast clock with a partition of its own closes no window of idle ones', async () => {
+  const client = await clusterWith({ t: 2 })
+  const now = Date.now()
+  await send(client, 't', at(now), 0)
+  await send(client, 't', at(now + 2 * HOUR, now + 2 * HOUR + 1), 1)
+  const run = started(client, counting(IDLE))
+  await run.until(({ read, lag }) => read === 3 && lag === 0)
+  // This is read when the other partition has long been idle.
+  await send(client, 't', at(now + 2 * HOUR + 2), 1)
+  await run.until(({ read }) => read === 4)
+  await send(client, 't', at(now + 1), 0)
+  expect(await run.until(({ read }) => read === 5)).toMatchObject({ late: 0, written: 0 })
+})
+
+it('a query that is stuck in the future says so, and its remedy works', async () => {
+  const client = await clusterWith({ t: 1 })
+  const now = Date.now()
+  const script = (setting: string, options = '') => `${setting}; ${counting(options)};
+    INSERT INTO sorted SELECT epoch_ms(ts) - ${now} AS ms FROM t ORDER BY ts`
+  await send(client, 't', at(START, now + 2 * HOUR, now + 2 * HOUR + 6 * SECOND))
+  // This is how a release before 0.7.0 has read them.
+  const before = started(client, script("SET 'ottla.max-ahead' = '1 d'"))
+  await before.until(({ read, lag }) => read === 3 && lag === 0)
+  await before.stop()
+  await send(client, 't', at(now - 10 * MINUTE))
+  const stuck = started(client, script(''))
+  const [finding] = alerts(await stuck.until(({ late }) => late === 1))
+  await stuck.stop()
+  const [remedy = ''] = /SET '\S+' = '.*?'/.exec(String(finding?.choices)) ?? []
+  await send(client, 't', at(now + 1, now + 1))
+  const mended = started(client, script(remedy))
+  expect(await mended.until(({ read, lag }) => read === 6 && lag === 0)).toMatchObject({
+    late: 1,
+    findings: [],
+  })
+  await mended.stop()
+  await send(client, 't', at(now + 1))
+  expect((await printed(client, script(remedy, BOUNDED))).status.late).toBe(1)
+  expect(await valuesIn(client)).toEqual(['1', '3'])
+  expect((await valuesIn(client, 'sorted')).slice(2, 5)).toEqual(['1', '1', '1'])
+})
+
+it('a large share of late records alerts, and stragglers do not', async () => {
+  const client = await clusterWith({ t: 1 })
+  await send(
+    client,
+    't',
+    at(...Array.from({ length: 300 }, (_, n) => (n % 20 === 19 ? 0 : 2 * MINUTE))),
+  )
+  const run = started(client, counting())
+  expect(alerts(await run.until(({ late }) => late === 15))).toEqual([])
+  await send(client, 't', at(...Array(50).fill(0)))
+  expect(alerts(await run.until(({ late }) => late === 65))).toMatchObject([
+    { kind: 'missing-rows' },
+  ])
+})
+
+it('a silent partition alerts while others go on, and until it speaks', async () => {
+  const client = await clusterWith({ t: 2 })
+  hurry(client, 20)
+  await send(client, 't', at(0, 2 * MINUTE))
+  const run = started(client, counting())
+  expect(alerts(await run.until((status) => alerts(status).length > 0))).toMatchObject([
+    { subject: 't-1' },
+  ])
+  await send(client, 't', at(2 * MINUTE), 1)
+  expect(alerts(await run.until(({ written }) => written === 1))).toEqual([])
+})
+
+it('a table that holds its stream alerts', async () => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  hurry(client, 20)
+  await send(client, 't', [order('usd', 100)])
+  let alert: string | undefined
+  started(client, joining('1 min'), {
+    onStatus: (status) => {
+      alert ??= alerts(status)[0]?.text
+    },
+  })
+  const write = () => send(client, 'rates', [rate('usd', 1, 0)]).then(() => alert)
+  await expect.poll(write, { timeout: 30_000 }).toMatch(/^t-0 stands still .* rates is not idle/)
+})
+
+it.each([
+  ['ROWS', ['1', '2', '3', '4']],
+  ['RANGE', ['3', '3', '3']],
+])('records with equal times are not late for OVER %s', async (frame, expected) => {
+  const client = await clusterWith({ t: 1 })
+  const run = started(
+    client,
+    `CREATE TABLE t (ts TIMESTAMP(3), WATERMARK FOR ts AS ts);
+    INSERT INTO out SELECT COUNT(*) OVER (ORDER BY ts ${frame} UNBOUNDED PRECEDING) FROM t`,
+  )
+  await send(client, 't', at(5, 5))
+  await run.until(({ read }) => read === 2)
+  await send(client, 't', at(5, 4, 6))
+  expect(await run.until(({ read }) => read === 5)).toMatchObject({ late: 1 })
+  expect(await valuesIn(client)).toEqual(expected)
+})
+
+it('PROCTIME() in a view is the time of a window', async () => {
+  const client = await clusterWith({ t: 1 })
+  await store(client, [recordOf('t', { n: 1 }), recordOf('t', { n: 2 })])
+  const script = (
+    time: string,
+  ) => `CREATE TABLE t (n INT); CREATE VIEW v AS SELECT *, ${time} AS pt FROM t;
+    INSERT INTO out SELECT SUM(n) FROM TUMBLE(TABLE v, DESCRIPTOR(pt), INTERVAL '0.1' SECOND) GROUP BY window_end`
+  await expect(printed(client, script('now()'))).rejects.toThrow('select PROCTIME() AS pt')
+  await started(client, script('PROCTIME()')).until(({ written }) => written === 1)
+  expect(await valuesIn(client)).toEqual(['3'])
+})
