@@ -52,6 +52,18 @@ export async function checkSql(browser: Browser, shop: Shop): Promise<void> {
     )
   })
 
+  await scene('a query gets another script', 'sql/queries/big-orders', 'admin', async (page) => {
+    await press(page, 'Edit the script')
+    const field = page.getByRole('textbox', { name: 'Script' })
+    const script = await field.inputValue()
+    await field.fill(`${script} INSERT INTO counts SELECT DISTINCT id FROM orders`)
+    await press(page, 'Replace')
+    await page.getByRole('alert').getByText('has changed too much').waitFor()
+    await field.fill(script.replace('480', '490'))
+    await press(page, 'Replace')
+    await page.locator('pre').getByText('total > 490').waitFor()
+  })
+
   await scene('continuous queries of others are not listed', 'sql/queries', 'ann', (page) =>
     page.getByText('No continuous queries.').waitFor(),
   )

@@ -1,4 +1,5 @@
 import type { JsonObject } from '../base/json/json.ts'
+import type { HttpRequest } from '../env/env.ts'
 import type { EndUser } from '../http/listener-security.ts'
 import type {
   DeviceRow,
@@ -24,6 +25,11 @@ export interface Offers {
   readonly http?: Changes<'create' | 'change' | 'pause' | 'resume' | 'redrive' | 'delete'> & {
     readonly webhooks: List<WebhookRow>
     webhook(order: Order): Promise<WebhookRow>
+  }
+  readonly sql?: {
+    readonly host: string
+    /** Gives a query another script. Its check ends if `request` does. */
+    replace(order: Order, request: HttpRequest, sql: string): Promise<void>
   }
   readonly mqtt?: { readonly clients: List<MqttClientRow>; readonly devices: List<DeviceRow> }
   readonly kinesis?: { readonly streams: List<StreamRow> }

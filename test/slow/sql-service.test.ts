@@ -202,6 +202,48 @@ describe('the SQL service of a broker with users', () => {
     await expect.poll(names).not.toContain('_ottla_query_state')
   })
 
+  it('replaces a query that has failed, and refuses what does not fit its state', async () => {
+    const script = (cast: string, size = 1, target = 'totals') =>
+      `CREATE TABLE cars (kg STRING, ts TIMESTAMP(3), WATERMARK FOR ts AS ts);
+      INSERT INTO ${target} SELECT SUM(${cast}(kg AS INT)) AS n
+      FROM TUMBLE(TABLE cars, DESCRIPTOR(ts), INTERVAL '${size}' SECOND) GROUP BY window_end`
+    const put = (user: string, sql: string, replace?: boolean) =>
+      as(user).call('PUT', '/queries/cars', JSON.stringify({ sql, replace }))
+    const totals = async () => (await broker.records('totals')).map((it) => it.json<object>())
+    for (const name of ['cars', 'totals']) await createTopic(admin, { name })
+    await createAcls(admin, [ofAnn('cars', Operation.READ), ofAnn('totals', Operation.WRITE)])
+    const cars = (first: number, ...all: string[]) =>
+      all.map((kg, at) => ({ value: { kg, ts: (first + at) * 1_000 } }))
+    await broker.produce('cars', cars(0, '1', '2'))
+    expect(await put('ann', script('CAST'), true)).toMatchObject({ error_code: 404 })
+    await put('ann', script('CAST'))
+    await expect.poll(totals).toEqual([{ n: 1 }])
+    await broker.produce('cars', cars(1, '', '3', '4'))
+    const choices = [expect.stringContaining('ottla query replace cars')]
+    await expect
+      .poll(() => as('ann').call('GET', '/queries/cars'))
+      .toMatchObject({ state: 'retrying', notices: [{ choices }, { kind: 'advice' }] })
+
+    expect(await put('ann', script('TRY_CAST'))).toMatchObject({ error_code: 409 })
+    expect((await put('bob', script('TRY_CAST'), true)).error_code).toBeGreaterThan(400)
+    expect(await put('ann', script('TRY_CAST', 1, 'hidden'), true)).toMatchObject({
+      error_code: 403,
+    })
+    expect((await put('ann', script('TRY_CAST', 2), true)).message).toContain(
+      'it had TUMBLE of 1000 ms',
+    )
+    const properties = Object.entries(login('ann')).flatMap((pair) => ['-X', pair.join('=')])
+    const variables = { OTTLA_BROKERS: broker.bootstrapServers, OTTLA_SQL_URL: `${broker.sqlUrl}` }
+    const words = ['query', 'replace', 'cars', script('TRY_CAST'), ...properties]
+    expect((await tool(words, { variables })).stdout).toMatch(/^replaced the script of cars/)
+    await expect.poll(totals).toEqual([{ n: 1 }, { n: 2 }, { n: 3 }])
+
+    await as('ann').call('POST', '/queries/cars/stop')
+    expect(await put('ann', script('CAST'), false)).toMatchObject({ error_code: 409 })
+    expect(await put('ann', script('CAST'))).toMatchObject({ isReplaced: true, state: 'stopped' })
+    await as('ann').call('DELETE', '/queries/cars')
+  })
+
   it('stops the queries of a deleted user, until somebody adopts them', async () => {
     const mechanism = 'SCRAM-SHA-256'
     await alterScramUser(admin, 'cat', { set: [{ mechanism, password: 'secret' }] })

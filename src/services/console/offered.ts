@@ -37,6 +37,12 @@ export function changeAction<Name extends Changing>(service: Name, verb: Verbs[N
   }
 }
 
+export const replaceQuery: Action[3] = (request) => {
+  const offer = running(request.offers?.sql, 'sql')
+  requireReach(request, offer, 'sql')
+  return offer.replace(orderOf(request), request.http, request.body.text('sql'))
+}
+
 export function webhookData(request: ConsoleRequest): Promise<unknown> {
   return promptly(request.client, running(request.offers?.http, 'http').webhook(orderOf(request)))
 }

@@ -8,7 +8,7 @@ import { exportRecords, exportSize } from './export.ts'
 import { deleteGroup } from './group-deletion.ts'
 import { groupDetails, groupsData, groupsOfTopic } from './groups.ts'
 import { keyHistory } from './key-history.ts'
-import { changeAction, connectorConfig, listView, webhookData } from './offered.ts'
+import { changeAction, connectorConfig, listView, replaceQuery, webhookData } from './offered.ts'
 import { planReset, resetOffsets } from './offset-reset.ts'
 import { overviewData } from './overview.ts'
 import { rateData } from './rate.ts'
@@ -102,6 +102,7 @@ export const PAGES: readonly PageRow[] = [
       ['sql', runSql, 'POST'],
       ['queries', queriesData],
     ],
+    actions: [['POST', 'queries/:name', 'replace a query', replaceQuery]],
   },
   {
     name: 'connectors',

@@ -1,14 +1,15 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { HttpResponse, Logger } from '../../env/env.ts'
+import { HttpError } from '../../http/http-error.ts'
 import type { Handler, HttpApi } from '../../http/http-port.ts'
 import { type ListenerSecurity, logIn } from '../../http/listener-security.ts'
 import { jsonResponse } from '../../http/responses.ts'
 import { printPrincipal } from '../../security/principal.ts'
 import type { Jobs } from '../jobs/jobs.ts'
+import { createQuery, replaceQuery } from './query-changes.ts'
 import { queryDataFor } from './query-data.ts'
 import type { Caller, RequestedTasks } from './requested-tasks.ts'
 import { errorData, sqlIn, sqlRefusalFor } from './requests.ts'
-import { storedScript } from './stored-script.ts'
 
 export interface SqlApiOptions {
   readonly client: KafkaClient
@@ -31,11 +32,14 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
         throw sqlRefusalFor(error) ?? error
       }
     }
+  const log = ({ user, request }: Caller, query: string, what: string) => {
+    const fields = { query, user: printPrincipal(user.principal), address: request.remoteAddress }
+    logger.info(fields, `sql: ${what} a query`)
+  }
   const change = (what: string, handle: Handle) =>
     route(async (caller, query) => {
       const response = await handle(caller, query)
-      const user = printPrincipal(caller.user.principal)
-      logger.info({ query, user, address: caller.request.remoteAddress }, `sql: ${what} a query`)
+      log(caller, query, what)
       return response
     })
   const describing =
@@ -46,13 +50,19 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
   const ask: Handle = (caller) => tasks.answer(caller)
   const list: Handle = async ({ user }) =>
     jsonResponse(200, { queries: (await queries.list(user)).map((job) => queryDataFor(user, job)) })
-  const create: Handle = async (caller, name) => {
-    const { user, request } = caller
-    const sql = storedScript((await sqlIn(request)).sql)
-    const check = () => tasks.check(caller, sql)
-    const creation = { name, definition: { sql }, user, address: request.remoteAddress, check }
-    const { isNew, job } = await queries.create(creation)
-    return jsonResponse(isNew ? 201 : 200, { ...queryDataFor(user, job), isNew })
+  const put: Handle = async (caller, name) => {
+    const { sql: text, replace } = await sqlIn(caller.request)
+    if (replace !== undefined && typeof replace !== 'boolean')
+      throw new HttpError(400, 'replace must be true or false')
+    const parts = { tasks, queries }
+    const { job, ...outcome } = replace
+      ? await replaceQuery(parts, caller, name, text)
+      : await createQuery(parts, caller, { name, text, replacesStopped: replace === undefined })
+    log(caller, name, outcome.isReplaced ? 'replace' : 'create')
+    return jsonResponse(outcome.isNew ? 201 : 200, {
+      ...queryDataFor(caller.user, job),
+      ...outcome,
+    })
   }
   const adopt: Handle = async ({ user, request }, name) =>
     jsonResponse(200, queryDataFor(user, await queries.adopt(user, request.remoteAddress, name)))
@@ -67,7 +77,7 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
       ['POST', '/sql', route(ask)],
       ['GET', '/queries', route(list)],
       ['GET', '/queries/:name', route(describing('describe'))],
-      ['PUT', '/queries/:name', change('create', create)],
+      ['PUT', '/queries/:name', route(put)],
       ['POST', '/queries/:name/stop', change('stop', describing('stop'))],
       ['POST', '/queries/:name/start', change('start', describing('start'))],
       ['POST', '/queries/:name/accept', change('accept the notices of', describing('accept'))],

@@ -51,6 +51,6 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
 }
 
 /** The job's id keeps a later query of this name, and `ottla sql -f`, from finding the state. */
-function stateNameOf({ name, id }: Job): string {
+export function stateNameOf({ name, id }: Job): string {
   return `${name}-${id}`
 }

@@ -31,7 +31,7 @@ export function queryNotices(job: JobDescription): Notice[] {
 export function noticeFor({ name }: Query, { kind, ...finding }: Finding): Notice {
   const { choices: own = RESET_CHOICES, isRechecked } = finding
   const choices = kind === 'advice' ? [] : [...own, accepting('query', name)]
-  const until = isRechecked ? 'the query is created anew from a corrected script' : RESTARTED
+  const until = isRechecked ? 'the script is corrected, or the query is created anew' : RESTARTED
   return noticeOf(kind, { until, ...finding, choices })
 }
 
@@ -49,7 +49,9 @@ function ofState(job: JobDescription): Notice[] {
   const { problem } = progress
   if (state === 'running' && typeof problem === 'string') return [heldUp(name, problem)]
   if (state !== 'retrying' && state !== 'failed') return []
-  return [failed(name, lastError?.message ?? '', ottla('query start', name), job.choices)]
+  const notice = failed(name, lastError?.message ?? '', ottla('query start', name), job.choices)
+  const replacing = `A corrected script keeps the position and the state: ${ottla('query replace', name)} -f FILE`
+  return [{ ...notice, choices: [...notice.choices, replacing] }]
 }
 
 function ofCounts({ reads, progress }: JobDescription): Finding[] {

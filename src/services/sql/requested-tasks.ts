@@ -80,13 +80,13 @@ export class RequestedTasks {
   }
 
   /** Checks the script of a query. It waits for a slot, since users create several at once. */
-  async check(caller: Caller, sql: string): Promise<Resources> {
+  async check(caller: Caller, sql: string, stateName?: string): Promise<Resources> {
     const { clock } = caller.client.world
     const endMs = clock.monotonicMs() + QUEUE_MS
     const name = callerName(caller.user, caller.request)
     while (!this.#checks.hasRoom(name) && clock.monotonicMs() < endMs) await pause(clock, 50)
     const limit = { ms: CHECK_MS, suffix: ' to check the script. Split it, or try again later' }
-    return this.#run(caller, this.#checks, limit, { name: 'check', sql, given: {} })
+    return this.#run(caller, this.#checks, limit, { name: 'check', sql, given: { stateName } })
   }
 
   /** Resolves when all worker processes are gone. Close the port first, which ends them. */

@@ -13,7 +13,8 @@ export interface Tasks {
     /** `ResultData` as JSON, so that the broker's process need not parse it. */
     result: Buffer
   }
-  check: { given: object; report: never; result: Resources }
+  /** With `stateName`, the script must also be able to go on from that state. */
+  check: { given: { readonly stateName?: string | undefined }; report: never; result: Resources }
   run: {
     given: { readonly stateName: string }
     report: Omit<Progress, 'warning'> & {

@@ -9,8 +9,9 @@ import {
   type QueryStatus,
   StateError,
 } from './continuous/contract.ts'
-import { checkScript } from './continuous/runtime/check.ts'
+import { checkReplacement, checkScript } from './continuous/runtime/check.ts'
 import { runScript } from './continuous/runtime/run.ts'
+import { lastCheckpoint } from './continuous/state/query-state.ts'
 import type { Column } from './data.ts'
 import { SqlError } from './engine/sql-error.ts'
 import { RESET_CHOICES } from './query-notices.ts'
@@ -73,11 +74,11 @@ const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
     })
   },
 
-  async check({ sql }) {
-    const { reads, writes, groups, prints } = await checkScript(sql, {
-      isSandboxed: true,
-      isNew: true,
-    })
+  async check({ sql, stateName }, { client }) {
+    const stored = stateName === undefined ? undefined : await lastCheckpoint(client, stateName)
+    const { reads, writes, groups, prints } = stored
+      ? await checkReplacement(sql, stored)
+      : await checkScript(sql, { isSandboxed: true, isNew: true })
     if (!prints) return { reads, writes, groups }
     throw new SqlError('a query in the cluster cannot print rows; put INSERT INTO before SELECT')
   },

@@ -221,6 +221,12 @@ export const webConsole: Door = {
     ['GET /api/topics', 'list'],
     ['GET /api/groups', 'list'],
     ['GET /api/queries', 'list'],
+    [
+      'POST /api/queries/:name',
+      'cluster',
+      script(`${PRIVATE}-sql`, `${PRIVATE}-sql-out`),
+      { at: `/api/queries/${PRIVATE}-sql-admin` },
+    ],
     ['GET /api/connectors', 'list'],
     ['GET /api/schemas', 'schemas'],
     ['GET /api/schemas/:name', 'schemas'],

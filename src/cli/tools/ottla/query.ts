@@ -36,6 +36,11 @@ const serviceOption: OptionTable = {
   },
 }
 
+const scriptOptions: OptionTable = {
+  file: { short: 'f', argument: 'FILE', doc: 'the script; - for standard input' },
+  ...serviceOption,
+}
+
 export const command: ClientCommand = {
   examples: [
     ['ottla query create bursts -f bursts.sql', 'the cluster keeps it running'],
@@ -47,11 +52,15 @@ export const command: ClientCommand = {
       words: 'NAME [SQL]',
       wordCount: [1, 2],
       summary: 'check a script of continuous SQL, and keep it running',
-      options: {
-        file: { short: 'f', argument: 'FILE', doc: 'the script; - for standard input' },
-        ...serviceOption,
-      },
+      options: scriptOptions,
       run: create,
+    },
+    replace: {
+      words: 'NAME [SQL]',
+      wordCount: [1, 2],
+      summary: 'give a query another script; it keeps its position and state',
+      options: scriptOptions,
+      run: replace,
     },
     list: verb('', 'list queries', async (call) =>
       listOutput((await call<{ queries: QueryData[] }>('GET')).queries),
@@ -117,22 +126,42 @@ function withoutSecrets(answer: Answered): unknown {
   return answer && { ...answer, sql: withoutSecretOptions(answer.sql) }
 }
 
-async function create(client: KafkaClient, options: ParsedOptions, context: ToolContext) {
-  const [name, word] = options.words
+async function sendScript(
+  verb: 'create' | 'replace',
+  client: KafkaClient,
+  options: ParsedOptions,
+  context: ToolContext,
+) {
+  const [, word] = options.words
   // An argument without white space is a path, since no SQL is a single word.
   const isPath = word !== undefined && !/\s/.test(word)
   const path = options.one('file') ?? (isPath ? word : undefined)
   if (options.has('file') === (word !== undefined)) {
-    throw new UsageError('expected a name and a script, as in: ottla query create NAME -f FILE')
+    throw new UsageError(`expected a name and a script, as in: ottla query ${verb} NAME -f FILE`)
   }
   const sql = path === undefined ? word : await scriptIn(path, context)
   const call = await callerOf(client, options, context)
-  const query = await call<QueryData & { isNew: boolean }>('PUT', '', { sql }).catch((error) => {
+  type Answer = QueryData & { isNew: boolean; isReplaced?: boolean }
+  return call<Answer>('PUT', '', { sql, replace: verb === 'replace' }).catch((error) => {
     const isInFile = error instanceof ToolFailure && error.message.startsWith('line ')
     throw isInFile && path !== undefined && path !== '-'
       ? new ToolFailure(`${path}: ${error.message}`)
       : error
   })
+}
+
+async function replace(client: KafkaClient, options: ParsedOptions, context: ToolContext) {
+  const query = await sendScript('replace', client, options, context)
+  const { name, state, isNew, isReplaced } = query
+  // A service of an earlier release takes the request for a creation.
+  if (!isReplaced) return done(isNew ? `created ${name}` : `${name} has this script already`, query)
+  const next = state.startsWith('stop') ? 'it stays stopped' : 'it goes on where it was'
+  return done(`replaced the script of ${name}; ${next}`, query)
+}
+
+async function create(client: KafkaClient, options: ParsedOptions, context: ToolContext) {
+  const query = await sendScript('create', client, options, context)
+  const { name } = query
   if (!query.isNew) return done(`${name} exists already, and is ${query.state}`, query)
   for (const topic of await missingOf(client, query.reads)) {
     context.complain(`ottla: there is no topic ${topic} yet; the query waits for it`)

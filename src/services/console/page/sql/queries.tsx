@@ -1,7 +1,10 @@
 import type { QueryData } from '../../../sql/data.ts'
+import { Opener } from '../dialog.tsx'
+import { EditQuery } from '../forms/query.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Table, WhenLoaded } from '../parts.tsx'
 import { placeOf } from '../place.ts'
+import { ServiceButtons } from '../service.tsx'
 import { count, size, time } from '../words.ts'
 import { WorkNotices } from '../work-notices.tsx'
 
@@ -71,6 +74,13 @@ function Details({ query }: { readonly query: QueryData }) {
   return (
     <>
       <h2>{query.name}</h2>
+      <div class="tools">
+        <ServiceButtons service="sql">
+          <Opener label="Edit the script">
+            {(close) => <EditQuery query={query} close={close} />}
+          </Opener>
+        </ServiceButtons>
+      </div>
       <WorkNotices of={query.notices} />
       <Facts
         of={{

@@ -1,0 +1,72 @@
+import { HttpError } from '../../http/http-error.ts'
+import { isOwner } from '../jobs/access.ts'
+import type { JobDescription } from '../jobs/description.ts'
+import type { Job } from '../jobs/job.ts'
+import type { Jobs } from '../jobs/jobs.ts'
+import { sqlOf } from './query-data.ts'
+import { stateNameOf } from './query-kind.ts'
+import type { Caller, RequestedTasks } from './requested-tasks.ts'
+import { storedScript } from './stored-script.ts'
+
+export interface QueryParts {
+  readonly tasks: RequestedTasks
+  readonly queries: Jobs
+}
+
+export interface Change {
+  readonly isNew: boolean
+  readonly isReplaced: boolean
+  readonly job: JobDescription
+}
+
+const HOW_TO_REPLACE =
+  'To keep its state, use ottla query replace, or send "replace": true beside "sql"'
+
+/** Creates a query. With `replacesStopped`, a stopped one of this name gets the script instead. */
+export async function createQuery(
+  parts: QueryParts,
+  caller: Caller,
+  { name, text, replacesStopped }: { name: string; text: string; replacesStopped: boolean },
+): Promise<Change> {
+  const [{ user, request }, { tasks, queries }, sql] = [caller, parts, storedScript(text)]
+  const check = () => tasks.check(caller, sql)
+  const creation = { name, definition: { sql }, user, address: request.remoteAddress, check }
+  try {
+    return { isReplaced: false, ...(await queries.create(creation)) }
+  } catch (error) {
+    const isTaken = error instanceof HttpError && error.status === 409
+    if (!isTaken || !queries.mayChange(user, name)) throw error
+    const { state } = await queries.describe(user, name)
+    if (replacesStopped && state.startsWith('stop')) return replaceQuery(parts, caller, name, sql)
+    throw new HttpError(409, `${error.message}. ${HOW_TO_REPLACE}`)
+  }
+}
+
+/** Gives a query another script, if that can go on from its state. A stopped one stays stopped. */
+export async function replaceQuery(
+  { tasks, queries }: QueryParts,
+  caller: Caller,
+  name: string,
+  text: string,
+): Promise<Change> {
+  const [{ user, request }, sql] = [caller, storedScript(text)]
+  let former: Job | undefined
+  const described = await queries.change(user, name, (job) => {
+    former = job
+    return undefined
+  })
+  if (former === undefined || sqlOf(former.definition) === sql)
+    return { isNew: false, isReplaced: false, job: described }
+  const { id } = former
+  // The state has records of the former inputs, which the new script could write out.
+  if (!isOwner(user, former))
+    await queries.checkRights(user, { reads: former.reads, writes: [], groups: [] })
+  const resources = await tasks.check(caller, sql, stateNameOf(former))
+  await queries.checkRights(user, resources)
+  const job = await queries.change(user, name, (present) => {
+    if (present.id !== id) throw new HttpError(409, `the query ${name} was created anew meanwhile`)
+    const uses = { resources, address: request.remoteAddress }
+    return { definition: { sql }, uses, restarts: true }
+  })
+  return { isNew: false, isReplaced: true, job }
+}
