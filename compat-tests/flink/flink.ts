@@ -2,14 +2,15 @@
 //   --seeds 1,2,…   default: 1
 //   --kills N       of workers and nodes, for each seed; default: 3
 //   --thorough      also checks that each warning of --for flink is deserved
-//   --parts A,B     of expressions, decimals, scripts, formats, clocks, ids, windows, and kills,
-//                   which needs windows
+//   --parts A,B     of expressions, decimals, scripts, formats, clocks, disorder, ids, windows, and
+//                   kills, which needs windows
 import { parseArgs } from 'node:util'
 import { check, print } from '../runner/check.ts'
 import { startOttla } from '../servers/ottla.ts'
 import { testSettings } from '../servers/server.ts'
 import { compareClocks } from './clocks.ts'
 import { compareDecimals } from './decimals.ts'
+import { compareDisorder } from './disorder.ts'
 import { compareExpressions } from './expressions.ts'
 import { FlinkProcess } from './flink-process.ts'
 import { compareFormats } from './formats.ts'
@@ -28,7 +29,7 @@ const { values: options } = parseArgs({
     thorough: { type: 'boolean', default: false },
     parts: {
       type: 'string',
-      default: 'expressions,decimals,scripts,formats,clocks,ids,windows,kills',
+      default: 'expressions,decimals,scripts,formats,clocks,disorder,ids,windows,kills',
     },
   },
 })
@@ -39,7 +40,9 @@ print({ client: 'Flink SQL', version: flinkVersion })
 const flink = new FlinkProcess()
 
 if (
-  ['expressions', 'decimals', 'scripts', 'formats', 'clocks'].some((part) => parts.includes(part))
+  ['expressions', 'decimals', 'scripts', 'formats', 'clocks', 'disorder'].some((part) =>
+    parts.includes(part),
+  )
 ) {
   const broker = await startOttla({ ...testSettings, 'transaction.state.log.num.partitions': '4' })
   const engines = { flink, servers: broker.address, topics: await Topics.of(broker.address) }
@@ -48,6 +51,7 @@ if (
   if (parts.includes('scripts')) await checkMovingUp(engines)
   if (parts.includes('formats')) await compareFormats(engines)
   if (parts.includes('clocks')) await compareClocks(engines)
+  if (parts.includes('disorder')) await compareDisorder(engines)
   engines.topics.close()
   await broker.dispose()
 }
