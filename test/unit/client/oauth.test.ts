@@ -286,7 +286,7 @@ describe('a client', () => {
 describe('ottla consume and produce', () => {
   const WAITING = /^ottla: .* its status is 503; waiting until it is back$/m
 
-  it('wait out an outage of the provider, and say so', { tags: 'system' }, async () => {
+  it('wait out an outage of the provider, and say so', async () => {
     const { provider, address, login, connect } = await secured(undefined, {
       'connections.max.reauth.ms': '1000',
     })
