@@ -12,6 +12,9 @@ export interface FilePart {
   readonly reload: (file: ReadableFile, position: number, length: number) => Promise<void>
 }
 
+/** The memory that a `FilePart` takes, with all that refers to it until it is sent. */
+export const FILE_PART_BYTES = 3 * 1024
+
 export interface ReadableFile {
   /**
    * Reads into `target` from `position`. Returns the number of bytes read, which is lower only at

@@ -1,4 +1,4 @@
-export { type Chunk, type FilePart, inMemory } from './chunk.ts'
+export { type Chunk, FILE_PART_BYTES, type FilePart, inMemory } from './chunk.ts'
 export type { ClientCodec, ClientCodecs } from './client-codec.ts'
 export * from './client-metrics.ts'
 export * from './control-messages.ts'

@@ -104,6 +104,10 @@ export const testSuites: readonly Suite[] = [
     'a small volume',
     'npx tsx test/disk/run.ts full',
   ]),
+  commands('small-container', 'loads on a node with 256 MiB', () => [
+    'a watched process',
+    'npx tsx bench/small-container.ts --short',
+  ]),
   commands('from-git', 'the package, installed from a git URL', () => ['npm', FROM_GIT]),
   commands('go-vet', 'the linter on the programs in Go', () => ['go vet', '.ci/lint go']),
 ]

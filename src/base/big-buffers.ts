@@ -8,6 +8,7 @@ const KEPT_BYTES = 24 * 1024 * 1024
 /** Further free blocks are kept for a moment, up to this limit. A bulk load needs them again. */
 const SURPLUS_BYTES = 96 * 1024 * 1024
 const SURPLUS_SWEEPS = 5
+const REPORTED_BYTES = 2 * 1024 * 1024
 
 /** Bytes that may be in this pool, in other memory, or (without `buffer`) in a file. */
 interface MaybePooled {
@@ -32,10 +33,16 @@ class BigBuffers {
   #surplus: { readonly memory: ArrayBufferLike; sweeps: number }[] | undefined
   #surplusBytes = 0
   readonly #users = new WeakMap<ArrayBufferLike, number>()
+  /** The most memory of all free blocks together. */
+  maxFreeBytes = Number.POSITIVE_INFINITY
+  /** Is called whenever a few megabytes have been allocated, since no free block was there. */
+  onAllocated: (() => void) | undefined
+  #allocatedBytes = 0
 
   take(sizeBytes: number): Buffer {
     const maxBytes = this.#surplus === undefined ? MAX_KEPT_BLOCK_BYTES : MAX_BLOCK_BYTES
     if (sizeBytes < POOLED_FROM_BYTES || sizeBytes > maxBytes) {
+      this.#countAllocation(sizeBytes)
       return Buffer.allocUnsafe(sizeBytes)
     }
     const sizeClass = sizeClassOf(sizeBytes)
@@ -49,9 +56,19 @@ class BigBuffers {
   #surplusOrNew(blockBytes: number): Buffer {
     const surplus = this.#surplus ?? []
     const index = surplus.findLastIndex(({ memory }) => memory.byteLength === blockBytes)
-    if (index < 0) return Buffer.allocUnsafeSlow(blockBytes)
+    if (index < 0) {
+      this.#countAllocation(blockBytes)
+      return Buffer.allocUnsafeSlow(blockBytes)
+    }
     this.#surplusBytes -= blockBytes
     return Buffer.from(surplus.splice(index, 1)[0]!.memory)
+  }
+
+  #countAllocation(sizeBytes: number): void {
+    this.#allocatedBytes += sizeBytes
+    if (this.#allocatedBytes < REPORTED_BYTES) return
+    this.#allocatedBytes = 0
+    this.onAllocated?.()
   }
 
   /** Leaves the surplus that has gone unused to the garbage collector. It is called periodically. */
@@ -63,6 +80,7 @@ class BigBuffers {
   /** Must follow the last call of `sweep`. */
   dropSurplus(): void {
     this.#surplus = undefined
+    this.#surplusBytes = 0
   }
 
   /** Leaves all free blocks to the garbage collector, so that the memory in use can be measured. */
@@ -89,6 +107,7 @@ class BigBuffers {
     }
     this.#users.delete(memory)
     const { byteLength } = memory
+    if (this.#freeBytes + this.#surplusBytes + byteLength > this.maxFreeBytes) return
     if (byteLength > MAX_KEPT_BLOCK_BYTES || this.#freeBytes + byteLength > KEPT_BYTES) {
       if (this.#surplus === undefined || this.#surplusBytes + byteLength > SURPLUS_BYTES) return
       this.#surplus.push({ memory, sweeps: 0 })

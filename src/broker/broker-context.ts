@@ -129,9 +129,11 @@ export function makeBrokerContext(
 }
 
 function makeCheckPool(options: BrokerOptions): CheckPool | undefined {
-  const { env, connectionClock: clock = env.clock, startChecker: startThread, cores = 1 } = options
+  const { env, connectionClock: clock = env.clock, startChecker: startThread } = options
   const logger = env.logger.child({ room: 'log' })
-  return startThread && new CheckPool({ startThread, cores, clock, logger })
+  // The pool has one thread more than cores.
+  const cores = Math.min(options.cores ?? 1, options.config.memory.budgets.checkThreads - 1)
+  return startThread && cores > 0 ? new CheckPool({ startThread, cores, clock, logger }) : undefined
 }
 
 function makeAutoJoin(

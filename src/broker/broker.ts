@@ -259,6 +259,10 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
   try {
     const open: OpenListeners = { ofController: [], ofClients: [] }
     const parts = makeBrokerContext(options, makeNode(options, logs, open, fail), logs)
+    const { memory } = options.config
+    const partitions = () => parts.metadata.current.replicaCounts.get(parts.brokerId) ?? 0
+    memory.meter('ottla.partitions.per.broker.max', partitions)
+    memory.meter('ottla.transactional.ids.max', () => parts.transactions.limit().used)
     const firstPath = logs.directories[0]?.path ?? ''
     await openRemoteStorage(options, parts, firstPath)
     const { ofController, ofClients } = servedListeners(options.config)
@@ -372,6 +376,14 @@ function makeServer(
   fail: (error: Error) => void,
 ): Server {
   const { env, config, connectionClock = env.clock } = options
+  const { fetchMemory } = context.replicas
+  const ofClients = {
+    onUnsentChanged: (bytes: number) => {
+      fetchMemory.unsentBytes = bytes
+    },
+    isMemoryAwaited: () => fetchMemory.isAwaited,
+    maxUnreadBytes: config.memory.maxUnreadBytes,
+  }
   return new Server({
     ...served,
     context,
@@ -387,9 +399,8 @@ function makeServer(
       saslOf(listener, inForce, options, metadata, { onDisk, keySets }),
     readFile: options.readFileAsync ?? options.readFile,
     forwarder,
-    onUnsentChanged: (bytes) => {
-      context.replicas.fetchMemory.unsentBytes = bytes
-    },
+    // The quorum and heartbeats share no budget with clients.
+    ...(served.listeners.some(({ isController }) => isController) ? {} : ofClients),
     onBrokenInvariant: fail,
   })
 }

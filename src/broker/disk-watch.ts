@@ -92,14 +92,18 @@ export class DiskWatch {
     const observations = this.#observe()
     for (const [directory, now] of observations) {
       const last = this.#last.get(directory)
+      const { failures, pendingCheck } = directory.space
+      const isFilling = failures.lackSpace && pendingCheck === undefined
       // A disk that is full or has failed does not count as hung, since it is known already.
-      const shouldWork = directory.offline === undefined && !directory.refusesProducers
+      const shouldWork =
+        directory.offline === undefined && !directory.refusesProducers && !isFilling
       if (shouldWork && last && isStuck(last, now)) now.stuckMs = last.stuckMs + CHECK_MS
       this.#set(directory, now.stuckMs >= Math.max(MIN_HUNG_MS, sessionMs()))
     }
     this.#last = observations
     // The quorum's leader resigns: it could not even record the handover of its own partitions.
-    if (logs.directories[0]?.isHung) metadataLog.resign()
+    const [first] = logs.directories
+    if (first?.isHung || first?.lacksDescriptors) metadataLog.resign()
   }
 
   #observe(): Map<LogDirectory, Observation> {
@@ -133,11 +137,20 @@ export class DiskWatch {
     return progress !== before
   }
 
-  #set(directory: LogDirectory, isHung: boolean): void {
-    if (directory.isHung === isHung) return
-    directory.isHung = isHung
+  #set(directory: LogDirectory, isStuck: boolean): void {
     const { logger } = this.#options
     const fields = { directory: directory.path }
+    const lacksDescriptors = isStuck && directory.space.failures.lackDescriptors
+    if (lacksDescriptors && !directory.lacksDescriptors) {
+      logger.error(
+        fields,
+        'too many open files (raise ulimit -n): partitions with other replicas are handed over',
+      )
+    }
+    directory.lacksDescriptors = lacksDescriptors
+    const isHung = isStuck && !lacksDescriptors
+    if (directory.isHung === isHung) return
+    directory.isHung = isHung
     if (isHung)
       logger.warn(fields, 'the disk hangs: partitions with other replicas are handed over')
     else logger.info(fields, 'the disk no longer hangs')

@@ -279,7 +279,9 @@ function makeLifecycle(
     metadata,
     registration: () => registration(node, logs, open),
     // The controller treats a disk that hangs like one that is full.
-    lacksRoom: () => logs.lacksRoom || logs.directories.some(({ isHung }) => isHung),
+    lacksRoom: () =>
+      logs.lacksRoom || logs.directories.some((it) => it.isHung || it.lacksDescriptors),
+    maxPartitions: () => config.memory.maxPartitions,
     isCordoned: () => logs.areAllCordoned,
     mayHaveController: () => metadataLog.mayHaveLeader(),
     followedAtMs: () => metadataLog.raft.leaderState?.majorityFollowedAtMs(clock.monotonicMs()),

@@ -1,6 +1,7 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { DEV_VALUES } from '../config/dev.ts'
 import { isBrokerKey } from '../config/keys.ts'
+import { mebibytes } from '../config/node-memory.ts'
 import { whoMayUsePorts } from '../launch/access-rule.ts'
 import { shownVariables } from '../launch/client-facts.ts'
 import { REHEARSAL } from '../launch/start-node.ts'
@@ -36,6 +37,7 @@ export function devValues(config: BrokerConfig): string[] {
 export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): string {
   const inMemory = config.get('ottla.storage') === 'memory'
   const { admin, metrics, seed, services = {} } = facts
+  const { bound } = config.memory
   const like = config.get('ottla.like')
   const who = whoMayUsePorts(config, { admin, metrics, ...services })
   const port = (name: string, address: string, users = '') => [
@@ -50,6 +52,7 @@ export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): 
     ...(facts.controllers ?? []).map(({ address, who }) => port('controller', address, who)),
     ['data', inMemory ? 'in memory, lost when the broker stops' : facts.dataDirs.join('  ')],
     ...(inMemory ? [] : [['flush', FLUSH_POLICIES[config.get('ottla.flush.policy')]]]),
+    ...(bound === undefined ? [] : [['memory', `${mebibytes(bound.bytes)}, ${bound.origin}`]]),
     ...devValues(config).map((value, index) => [index === 0 ? 'dev' : '', value]),
     ...(like === null ? [] : [['like', like]]),
     ...(seed === undefined ? [] : [['chaos', `clients are disturbed on purpose; --seed ${seed}`]]),

@@ -17,6 +17,8 @@ import {
 import { releaseDefaults, withCommonTimestampLimit } from './like/defaults.ts'
 import { departs } from './like/departures.ts'
 import { factsOf, type ReleaseFacts } from './like/facts.ts'
+import { MEMORY_KEY } from './memory-budgets.ts'
+import { type Machine, NodeMemory } from './node-memory.ts'
 import { EffectiveConfigs, type Overrides } from './overrides.ts'
 import { formatValue, parseValue } from './value.ts'
 
@@ -76,6 +78,7 @@ export class BrokerConfig {
   readonly #listenerKeys = new Map<string, Setting>()
   readonly #ephemeral: boolean
   readonly #hasKafkaTimes: boolean
+  #memory: NodeMemory | undefined
   readonly #listeners = new Set<ChangeListener>()
   /** Parsed values; emptied by every dynamic change. */
   #values = new Map<BrokerKey, Value>()
@@ -132,6 +135,26 @@ export class BrokerConfig {
       source: 'options',
     }))
     return new BrokerConfig(settings)
+  }
+
+  /** The memory bound of the node, and its budgets. */
+  get memory(): NodeMemory {
+    this.#memory ??= this.#memoryOn()
+    return this.#memory
+  }
+
+  /** Makes the defaults of budgets follow the memory of this machine, before they are read. */
+  fitTo(machine: Machine | undefined, heapBytes?: () => number): this {
+    this.#memory = this.#memoryOn(machine, heapBytes)
+    this.#values = new Map()
+    return this
+  }
+
+  #memoryOn(machine?: Machine, heapBytes?: () => number): NodeMemory {
+    const set = this.#static.get(MEMORY_KEY)
+    const parsed = set && parseValue(rowOf(MEMORY_KEY), set.value)
+    const bytes = parsed && 'value' in parsed ? parsed.value : undefined
+    return new NodeMemory(this, typeof bytes === 'number' ? bytes : undefined, machine, heapBytes)
   }
 
   /**
@@ -206,7 +229,7 @@ export class BrokerConfig {
 
   /** Returns the same configuration without dynamic values. */
   withoutDynamic(): BrokerConfig {
-    return new BrokerConfig(this.settings)
+    return new BrokerConfig(this.settings).fitTo(this.#memory?.machine)
   }
 
   /** Returns the same static configuration, with these values for the keys that it lacks. */
@@ -285,7 +308,7 @@ export class BrokerConfig {
     collect(ConfigSource.static, (name) => this.#static.get(name)?.value)
     collect(ConfigSource.default, (name) => {
       const row = brokerKeyRows.get(name)
-      return row && formatValue(row, this.#defaultOf(row))
+      return row && formatValue(row, this.#defaultOf(name))
     })
     return found
   }
@@ -330,15 +353,20 @@ export class BrokerConfig {
     const isGiven = this.#static.has(key) || this.#cluster.has(key) || this.#broker.has(key)
     // A start resolves hundreds of keys, of which few have more than their default.
     const winner = isGiven || row.synonyms !== undefined ? this.#chain(key)[0] : undefined
-    if (winner === undefined) return this.#defaultOf(row)
+    if (winner === undefined) return this.#defaultOf(key)
     if (winner.source === ConfigSource.default) {
-      return scaled(key, winner.key, this.#defaultOf(rowOf(winner.key)))
+      return scaled(key, winner.key, this.#defaultOf(winner.key))
     }
     const parsed = parseValue(rowOf(winner.key), winner.text)
-    return 'value' in parsed ? scaled(key, winner.key, parsed.value) : this.#defaultOf(row)
+    return 'value' in parsed ? scaled(key, winner.key, parsed.value) : this.#defaultOf(key)
   }
 
-  #defaultOf(row: KeyRow): Value {
+  #defaultOf(key: string): Value {
+    const fixed = this.#fixedDefaultOf(rowOf(key))
+    return this.memory.defaultOf(key, fixed) ?? fixed
+  }
+
+  #fixedDefaultOf(row: KeyRow): Value {
     if (row.impliedBy !== undefined && this.#static.has(row.impliedBy)) return true
     const ofRelease = this.#releaseDefaults?.get(row)
     if (ofRelease !== undefined) return ofRelease
@@ -369,7 +397,7 @@ export class BrokerConfig {
     const row = rowOf(key)
     const isCommonLimit = key === 'log.message.timestamp.difference.max.ms'
     if (isCommonLimit && !departs(this, 'no common timestamp limit')) return false
-    return row.effect === 'none' && value !== formatValue(row, this.#defaultOf(row))
+    return row.effect === 'none' && value !== formatValue(row, this.#defaultOf(key))
   }
 
   #announce(before: ReadonlyMap<BrokerKey, Value>, changed: Set<BrokerKey>): void {

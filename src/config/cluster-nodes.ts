@@ -79,8 +79,6 @@ export function clusterSettings(cluster: Membership, node: ClusterNode): Setting
     'offsets.topic.replication.factor': replicas,
     'transaction.state.log.replication.factor': replicas,
     'transaction.state.log.min.isr': inSync,
-    // The nodes share half of the memory, since all of them run on one machine.
-    'ottla.storage.memory.max.percent': String(Math.max(1, 50 / nodes.length)),
     ...(node.rack === undefined ? {} : { 'broker.rack': node.rack }),
     ...(password !== undefined && {
       'listener.security.protocol.map': `${ofNodes}:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT`,

@@ -26,16 +26,22 @@ export function watchLimits(
   clock: Clock,
   logger: Logger,
   limits: () => readonly LimitUse[],
+  whyOverfull: () => string | undefined = () => undefined,
 ): Timer {
   const quietUntilMs = new Map<string, number>()
+  const isDue = (message: string) => {
+    if (clock.monotonicMs() < (quietUntilMs.get(message) ?? 0)) return false
+    quietUntilMs.set(message, clock.monotonicMs() + REMIND_MS)
+    return true
+  }
   const check = () => {
     timer = clock.after(CHECK_MS, check)
+    const overfull = whyOverfull()
+    if (overfull !== undefined && isDue('overfull')) logger.error({}, overfull)
     for (const limit of limits()) {
       if (limit.used === 0 || limit.used < NEAR * limit.max) continue
       const [level, message] = lineOf(limit)
-      if (clock.monotonicMs() < (quietUntilMs.get(message) ?? 0)) continue
-      quietUntilMs.set(message, clock.monotonicMs() + REMIND_MS)
-      logger[level]({ used: limit.used, max: limit.max }, message)
+      if (isDue(message)) logger[level]({ used: limit.used, max: limit.max }, message)
     }
   }
   let timer = clock.after(CHECK_MS, check)

@@ -59,6 +59,8 @@ export interface NodePlan {
   readonly rules?: AccessRules | undefined
   /** The number of brokers that start together, unless the node may be part of any cluster. */
   readonly brokerCount: number | undefined
+  /** The number of nodes that share the memory of the machine. Default: 1. */
+  readonly nodeCount?: number
 }
 
 export interface ClusterPlan {
@@ -118,7 +120,12 @@ async function planWhole(planning: Planning): Promise<ClusterPlan> {
     const config = configs[index]!
     const rack = config.get('broker.rack') ?? undefined
     const place = { id, host, port, controllerPort, rack, isBroker }
-    return { ...nodePlanOf(spec, config, folderOf(spec, node), disk), place, brokerCount }
+    return {
+      ...nodePlanOf(spec, config, folderOf(spec, node), disk),
+      place,
+      brokerCount,
+      nodeCount: configs.length,
+    }
   })
   const brokers = placed.flatMap(({ bootstrapServer }) => bootstrapServer ?? [])
   return { nodes, whole: { clusterId: configs[0]?.get('ottla.cluster.id') ?? '', brokers }, notes }

@@ -33,7 +33,7 @@ export async function serviceProcessFor(
 }
 
 /** Returns the enabled services, but none on a pure controller, which has no clients. */
-function hostedServices(config: BrokerConfig): readonly Service['name'][] {
+export function hostedServices(config: BrokerConfig): readonly Service['name'][] {
   if (!hasRole(config, 'broker')) return []
   return enabledServices(config).map(({ name }) => name)
 }

@@ -2,7 +2,7 @@
 import type { ApiTable } from '../broker/api/api-row.ts'
 import { Broker } from '../broker/broker.ts'
 import type { BrokerOptions } from '../broker/options.ts'
-import { BrokerConfig } from '../config/broker-config.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
 import { strayListenerKeys, usesTls } from '../config/listeners.ts'
 import { hasRole } from '../config/node-roles.ts'
@@ -18,7 +18,7 @@ import type { ClientHold } from './client-hold.ts'
 import { createDeclaredTopics, type Declaring } from './declared-topics.ts'
 import { weakerController } from './joining.ts'
 import { watchLimits } from './limit-reports.ts'
-import { limitMemory } from './memory-limit.ts'
+import { configOnMachine, limitMemory } from './memory-limit.ts'
 import type { MetricsPort } from './metrics-port.ts'
 import { startMirroring } from './mirroring.ts'
 import type { LocalNode } from './node-client.ts'
@@ -56,6 +56,8 @@ export interface NodeHost {
   /** Is called as soon as other nodes can count on this one, which is before it is ready. */
   readonly onBroker: (broker: Broker) => void
   readonly onDeclared: () => void
+  /** Is called before the logs are opened, for a command that keeps its process within them. */
+  readonly onBudgets?: ((memory: BrokerConfig['memory']) => void) | undefined
 }
 
 /** An init file that is read. */
@@ -86,7 +88,8 @@ export interface StartedNode {
 export async function startNode(plan: NodePlan, host: NodeHost): Promise<StartedNode> {
   const { env, readiness, machineClock: connectionClock } = host
   let { settings } = plan
-  let config = new BrokerConfig(settings)
+  const configOf = (given: readonly Setting[]) => configOnMachine(given, plan.nodeCount)
+  let config = configOf(settings)
   const init = hasRole(config, 'broker') ? host.init : undefined
   if (init !== host.init)
     env.logger.warn({}, 'only brokers load an init file, and this node is none')
@@ -96,7 +99,12 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
   let services: RunningServices | undefined
   let broker: Broker | undefined
   const stopping = new StopProgress(connectionClock, env.logger)
-  const watching = watchLimits(connectionClock, env.logger, () => broker?.limits() ?? [])
+  const watching = watchLimits(
+    connectionClock,
+    env.logger,
+    () => broker?.limits() ?? [],
+    () => config.memory.whyOverfull(),
+  )
   const runBroker = async (disk: Disk) => {
     const options = { env: { ...env, disk }, config, apis, onStopStep: stopping.step }
     broker = await keptAlive(startBroker(plan, host, options))
@@ -120,7 +128,7 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
     if (init !== undefined) readiness.starting('checking its init file')
     await init?.check()
     const found = await host.findCluster(env, readiness)
-    if (found !== undefined) [settings, config] = [found, new BrokerConfig(found)]
+    if (found !== undefined) [settings, config] = [found, configOf(found)]
     reportNotices(config, host)
     readiness.starting('opening its logs')
     await declare(plan, { ...host, init }, await runBroker(env.disk))
@@ -142,7 +150,7 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
     settings = [...settings, ...bound]
     const replaceDisk = async (disk: Disk) => {
       await current().stop('alone')
-      config = new BrokerConfig(settings)
+      config = configOf(settings)
       await runBroker(disk).then(serve)
     }
     const haveServicesHadClient = async () => supervisor?.hasHadClient() ?? false
@@ -155,11 +163,12 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
 
 async function startBroker(
   { dataDirs, isMember }: NodePlan,
-  { broker: ofHost, readiness, machineClock, warn }: NodeHost,
+  { broker: ofHost, readiness, machineClock, warn, onBudgets }: NodeHost,
   options: Pick<BrokerOptions, 'env' | 'config' | 'apis'>,
 ): Promise<Broker> {
   const { env, config } = options
   limitMemory(env.disk, config)
+  onBudgets?.(config.memory)
   const weaker = isMember && weakerController(config)
   if (weaker) {
     const text = `the controller's port ${weaker.controller.port} is less secure than the listener ${weaker.secured.name}: keep clients away from it`
@@ -240,6 +249,11 @@ function reportNotices(config: BrokerConfig, { env: { logger }, notice }: NodeHo
   if (config.get('ottla.rehearsal')) {
     logger.warn({}, `this is a rehearsal: ${REHEARSAL}`)
     notice(`this is a rehearsal: ${REHEARSAL}`)
+  }
+  const unfit = config.memory.whyUnfit()
+  if (unfit !== undefined) {
+    logger.warn({}, unfit)
+    notice(unfit)
   }
   const { unknown, withoutEffect } = config.notices
   const kinds = {

@@ -290,8 +290,11 @@ export class FrameDecoder {
     this.#position += LENGTH_BYTES
     this.#frameBytes = frameBytes
     this.#filled = 0
-    const isTrusted = frameBytes <= this.#trustedBytes
-    this.#frame = bigBuffers.take(isTrusted ? frameBytes : capacityFor(frameBytes, rest))
+    const isTrusted = frameBytes <= this.#trustedBytes && !this.#memory.isExhausted
+    // Each client may begin a frame while memory is exhausted, which must take little of it.
+    const receivedBytes = this.#memory.isExhausted ? (rest >> 2) + 1 : rest
+    const capacity = isTrusted ? frameBytes : capacityFor(frameBytes, receivedBytes)
+    this.#frame = bigBuffers.take(capacity)
     this.#charge(this.#frame.length)
     this.#fillFrame()
   }

@@ -124,6 +124,9 @@ export interface Caller {
   readonly principal: Principal
   /** State of the SASL authentication; undefined on listeners without SASL. */
   readonly sasl: SaslSession | undefined
+  /** True once a follower has fetched on this connection. No lack of memory stops it then. */
+  isFollower?: boolean
+  fetchCount?: number
   /** Name and version of the client software (KIP-511). */
   software?: { readonly name: string; readonly version: string }
   /** The incarnation id of the node whose service the client claims to be. It is not verified. */

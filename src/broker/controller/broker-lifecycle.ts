@@ -19,6 +19,7 @@ export interface BrokerLifecycleOptions extends BrokerLeaseOptions {
   /** Reports whether no log directory can accept records from producers. */
   readonly lacksRoom: () => boolean
   readonly isCordoned: () => boolean
+  readonly maxPartitions?: () => number | undefined
   /** Returns the brokers that do not answer the fetches of this broker. */
   readonly silentLeaders?: () => number[]
   /** Reports whether enough voters run for one of them to be the controller. */
@@ -243,6 +244,7 @@ export class BrokerLifecycle {
         wantShutDown: this.#wantShutDown,
         lacksRoom,
         isCordoned: this.#saidCordoned,
+        maxPartitions: this.#options.maxPartitions?.() ?? 0,
         silentLeaders: this.#options.silentLeaders?.() ?? [],
       })
       const { isFenced, shouldShutDown } = response

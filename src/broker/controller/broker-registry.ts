@@ -178,6 +178,7 @@ export class BrokerRegistry {
       this.#sessions.noteSilentLeaders(brokerId, heartbeat.silentLeaders ?? [])
       if (heartbeat.needsLongSession) this.#sessions.keep(brokerId, nowMs + this.#longSessionMs)
       const decided = decideHeartbeat(image, this.#config, this.#sessions, heartbeat)
+      this.#config.memory.noteBroker(heartbeat.brokerId, heartbeat.maxPartitions || undefined)
       change = changeOf(broker, heartbeat, decided.response)
       return decided
     })

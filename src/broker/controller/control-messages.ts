@@ -89,6 +89,7 @@ export function heartbeatFromWire(wire: Heartbeat): BrokerHeartbeat {
     isCordoned: wire.isCordoned ?? false,
     needsLongSession: !wire.acceptsShortSession,
     silentLeaders: wire.silentLeaders ?? [],
+    maxPartitions: wire.maxPartitions ?? 0,
   }
 }
 

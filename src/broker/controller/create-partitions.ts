@@ -66,7 +66,7 @@ export function decideCreatePartitions(
           `one request creates at most ${MAX_CHANGES_PER_REQUEST} partitions`,
         )
       }
-      checkRoom(image, assignments, placed, config.get('ottla.partitions.per.broker.max'))
+      checkRoom(image, assignments, placed, config)
       charge?.(assignments.length)
       return { topic, assignments }
     })

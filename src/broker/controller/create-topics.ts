@@ -112,7 +112,7 @@ function create(
   const { config, random, formerEpochs } = rules
   const configs = configsOf(topic, rules)
   const { assignments, replicationFactor } = assignmentsOf(image, rules, request, topic, configs)
-  checkRoom(image, assignments, request.placed, config.get('ottla.partitions.per.broker.max'))
+  checkRoom(image, assignments, request.placed, config, isInternalTopic(topic.name))
   const { name } = topic
   request.taken(name)
   const topicId = newTopicId(random, image)

@@ -27,6 +27,8 @@ export interface BrokerHeartbeat {
   readonly needsLongSession?: boolean
   /** The brokers that do not answer the fetches of this one. */
   readonly silentLeaders?: number[]
+  /** The most replicas that the memory of the broker holds, or 0 if that sets no limit. */
+  readonly maxPartitions?: number
 }
 
 export interface HeartbeatDecision {

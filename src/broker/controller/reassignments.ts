@@ -49,7 +49,7 @@ export function decideReassignments(
       else {
         checkTarget(image, partition, replicas, allowReplicationFactorChange)
         const added = replicas.filter((brokerId) => !partition.replicas.includes(brokerId))
-        checkRoom(image, [added], placed, config.get('ottla.partitions.per.broker.max'))
+        checkRoom(image, [added], placed, config)
         record = started(topic, partitionIndex, rules, replicas)
       }
       if (record === undefined) return undefined

@@ -3,6 +3,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { groupBy } from '../../base/group-by.ts'
 import { lacksRack } from '../../base/racks.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { replicationKeys } from '../../config/keys/replication.ts'
 import type { BrokerImage, ClusterImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { isInService, preferRoom } from './partition-records.ts'
@@ -261,14 +262,22 @@ export function checkAssignments(
 }
 
 /**
- * Throws if a broker would exceed `maxPerBroker` replicas. `placed` counts those of this request.
+ * Throws if a broker would have more replicas than the key allows, or than its own memory holds.
+ * `placed` counts those of this request. Groups and transactions need the internal topics, so these
+ * are created whatever the memory.
  */
 export function checkRoom(
   image: MetadataImage,
   assignments: readonly ReplicaAssignment[],
   placed: Map<number, number>,
-  maxPerBroker: number,
+  config: BrokerConfig,
+  isInternal = false,
 ): void {
+  const key = 'ottla.partitions.per.broker.max'
+  // The memory of the controller says nothing about that of a broker.
+  const maxPerBroker = config.memory.hasLowered(key)
+    ? replicationKeys[key].default
+    : config.get(key)
   const added = new Map(placed)
   for (const brokerId of assignments.flat()) {
     const count = (added.get(brokerId) ?? 0) + 1
@@ -279,6 +288,14 @@ export function checkRoom(
         `broker ${brokerId} would have more than ${maxPerBroker} partitions (ottla.partitions.per.broker.max)`,
       )
     }
+  }
+  for (const brokerId of isInternal ? [] : new Set(assignments.flat())) {
+    const max = config.memory.maxPartitionsOf(brokerId)
+    if ((image.replicaCounts.get(brokerId) ?? 0) + added.get(brokerId)! <= max) continue
+    throw new KafkaError(
+      ErrorCode.INVALID_PARTITIONS,
+      `the memory of broker ${brokerId} holds ${max} partitions (${key}): delete unused topics or groups, or raise its ottla.memory.bytes`,
+    )
   }
   for (const [brokerId, count] of added) placed.set(brokerId, count)
 }

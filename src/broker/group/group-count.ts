@@ -16,6 +16,12 @@ const REMIND_MS = 60_000
  */
 const HOST_FACTOR = 7
 
+const REMEDY =
+  'delete unused groups (ottla group delete) or topics, lower offsets.retention.minutes, or give the node more memory (ottla.memory.bytes)'
+
+/** The share by which groups that have offsets may exceed a limit that follows from the memory. */
+const HEADROOM = 1 / 8
+
 /** An amount in total and per client host. What was loaded from the log counts only in total. */
 class HostAmounts {
   total = 0
@@ -55,6 +61,9 @@ export class GroupCount {
     this.#clock = clock
     this.#logger = logger
     this.#config = config
+    config.memory.meter('ottla.groups.max', () => this.#groups.total)
+    config.memory.meter('ottla.group.memory.max.bytes', () => this.#kept.total)
+    config.memory.meter('ottla.offsets.memory.max.bytes', () => this.#offsets.total)
   }
 
   limits(): LimitUse[] {
@@ -69,6 +78,15 @@ export class GroupCount {
 
   /** Throws if clients on that host may not create another group. */
   requireRoom(clientHost: string): void {
+    const { memory } = this.#config
+    if (memory.roomBytes <= 0) {
+      const reason = `partitions, groups and offsets fill ${memory.limitingKey}`
+      this.#tell(`new groups are refused: ${reason}`, { clientHost })
+      throw new KafkaError(
+        ErrorCode.GROUP_MAX_SIZE_REACHED,
+        `The ${reason}. To free it, ${REMEDY}.`,
+      )
+    }
     const max = this.#config.get('ottla.groups.max')
     const left = max - this.#groups.total
     if (left > 0 && this.#groups.of(clientHost) < HOST_FACTOR * left) return
@@ -77,7 +95,7 @@ export class GroupCount {
     })
     throw new KafkaError(
       ErrorCode.GROUP_MAX_SIZE_REACHED,
-      `Clients on ${clientHost} cannot create more groups: there are ${this.#groups.total}, and ottla.groups.max is ${max}.`,
+      `Clients on ${clientHost} cannot create more groups: there are ${this.#groups.total}, and ottla.groups.max is ${max}. To make room, ${REMEDY}.`,
     )
   }
 
@@ -98,6 +116,10 @@ export class GroupCount {
    */
   hasRoomFor(clientHost: string, growthBytes: number, isMember: boolean): boolean {
     if (growthBytes <= 0) return true
+    if (!isMember && this.#config.memory.isHeapFull) {
+      this.#tell('members are refused: the heap (--max-old-space-size) is full', { clientHost })
+      return false
+    }
     const leftBytes =
       this.#config.get('ottla.group.memory.max.bytes') - this.#kept.total - growthBytes
     const maxBytes = isMember ? HOST_FACTOR * leftBytes : leftBytes
@@ -122,23 +144,26 @@ export class GroupCount {
     this.#offsets.add(clientHost, moreBytes)
   }
 
-  /** Returns how many bytes may be added to the offsets of that host. */
-  roomForOffsets(clientHost: string): number {
-    const leftBytes = this.#config.get('ottla.offsets.memory.max.bytes') - this.#offsets.total
+  /** Returns how many bytes a group of that host may add to its offsets, if it has some or not. */
+  roomForOffsets(clientHost: string, hasOffsets: boolean): number {
+    const key = 'ottla.offsets.memory.max.bytes'
+    const { memory } = this.#config
+    if (memory.isHeapFull) return 0
+    const share = hasOffsets && memory.hasLowered(key) ? 1 + HEADROOM : 1
+    const leftBytes = share * this.#config.get(key) - this.#offsets.total
     return (HOST_FACTOR * leftBytes - this.#offsets.of(clientHost)) / (HOST_FACTOR + 1)
   }
 
   offsetsRefused(clientHost: string): void {
-    this.#tell(
-      'offsets of further partitions are refused: ottla.offsets.memory.max.bytes is used up',
-      { clientHost },
-    )
+    const { isHeapFull } = this.#config.memory
+    const key = isHeapFull ? '--max-old-space-size' : 'ottla.offsets.memory.max.bytes'
+    this.#tell(`offsets of further partitions are refused: ${key} is used up`, { clientHost })
   }
 
   #tell(message: string, fields: { readonly clientHost: string }): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - (this.#toldAtMs.get(message) ?? Number.NEGATIVE_INFINITY) < REMIND_MS) return
     this.#toldAtMs.set(message, nowMs)
-    this.#logger.warn(fields, message)
+    this.#logger.warn({ advice: REMEDY, ...fields }, message)
   }
 }

@@ -28,6 +28,8 @@ export interface LogContext {
   /** Bytes accepted by all logs and not yet given to the operating system. */
   unwrittenBytes: number
   readonly decompressionLimits: DecompressionLimits
+  /** The most that the memory lets a producer's batch decompress to. Stored ones may be larger. */
+  readonly maxProducedBytes: number
   /**
    * Whether all compressed batches of clients are checked, or only those whose records the topic
    * needs.
@@ -52,7 +54,9 @@ export interface ContextLimits {
   readonly validatesCompressed?: boolean
   readonly keepsStoreTimes?: boolean
   readonly maxProducerIdsPerLog?: number
-  readonly maxProducerIds?: number
+  readonly maxProducerIds?: number | undefined
+  readonly memoryForProducerIds?: () => number
+  readonly maxProducedBytes?: number
   readonly onChecked?: (sizeBytes: number) => void
 }
 
@@ -74,11 +78,17 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
     sealedSyncs: new SerialQueue(),
     unwrittenBytes: 0,
     decompressionLimits: limits.decompression ?? DEFAULT_DECOMPRESSION_LIMITS,
+    maxProducedBytes: limits.maxProducedBytes ?? Number.POSITIVE_INFINITY,
     validatesCompressed: limits.validatesCompressed ?? true,
     keepsStoreTimes: limits.keepsStoreTimes ?? false,
     producerIds: new ProducerIds(
       limits.maxProducerIdsPerLog ?? DEFAULT_MAX_PRODUCER_IDS_PER_LOG,
       limits.maxProducerIds ?? DEFAULT_MAX_PRODUCER_IDS,
+      limits.memoryForProducerIds && {
+        clock: env.clock,
+        logger: env.logger,
+        max: limits.memoryForProducerIds,
+      },
     ),
     retentionReport: new RetentionReport(env),
     keyIndexes: new KeyIndexResources(env.disk, env.clock),

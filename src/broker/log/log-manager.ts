@@ -53,11 +53,18 @@ export class LogManager {
     this.directories = directories
     const { config, env } = options
     this.#loader = new LogLoader(options, directories)
+    const { memory } = config
+    const maxIds = config.get('ottla.producer.ids.max')
+    const isLowered = memory.hasLowered('ottla.producer.ids.max')
     this.#context = makeContext(env, {
       maxOpenFiles: config.get('ottla.log.open.files.max') ?? undefined,
       maxIndexBytes: config.get('ottla.log.index.cache.bytes'),
       maxProducerIdsPerLog: config.get('ottla.producer.ids.per.partition.max'),
-      maxProducerIds: config.get('ottla.producer.ids.max'),
+      maxProducerIds: isLowered ? undefined : maxIds,
+      memoryForProducerIds: () => (memory.isHeapFull ? 0 : isLowered ? maxIds : Infinity),
+      maxProducedBytes: config.isSet('ottla.decompression.max.bytes')
+        ? Infinity
+        : memory.budgets.decompressedBytes,
       onChecked: (sizeBytes) => this.#loader.checked(sizeBytes),
       validatesCompressed: config.get('ottla.compression.validation.enable'),
       keepsStoreTimes: config.get('ottla.eventhubs.port') !== null,
@@ -66,6 +73,7 @@ export class LogManager {
         maxRatio: config.get('ottla.decompression.max.ratio'),
       },
     })
+    memory.meter('ottla.producer.ids.max', () => this.producerIds.count)
     this.moves = new LogMoves({
       context: this.#context,
       config,
@@ -175,6 +183,10 @@ export class LogManager {
   /** Bytes accepted by all logs and not yet given to the operating system. */
   get unwrittenBytes(): number {
     return this.#context.unwrittenBytes
+  }
+
+  get producerIds(): LogContext['producerIds'] {
+    return this.#context.producerIds
   }
 
   /**

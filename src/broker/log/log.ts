@@ -119,6 +119,7 @@ export class Log {
       isOpen: () => this.isOpen,
       isAbandoned: () => this.isAbandoned,
       mayRetry: () => home.space?.isBeingFreed !== true,
+      postponed: (error) => home.space?.failures.note(error),
       storeEpochIds: () => this.epochIds.store(),
       snapshot: () => encodeProducers(producers),
       synced: () => home.synced?.(this),

@@ -15,6 +15,7 @@ export function limitUses(broker: BrokerContext, logs: LogManager): LimitUse[] {
     broker.shareCoordinator.limit(),
     ...ofLogs(broker, logs),
     ...ofMetadata(broker),
+    ...broker.config.memory.limits(),
   ]
 }
 
@@ -35,7 +36,7 @@ function ofLogs({ config }: BrokerContext, logs: LogManager): LimitUse[] {
   }
   return [
     limitUse(config, 'ottla.partitions.per.broker.max', partitions),
-    limitUse(config, 'ottla.producer.ids.max', producers, producers),
+    limitUse(config, 'ottla.producer.ids.max', producers, logs.producerIds.evictableCount),
     limitUse(config, 'ottla.producer.ids.per.partition.max', mostProducers, mostProducers),
     ...(keys === undefined ? [] : [keys]),
   ]

@@ -92,7 +92,7 @@ export class ReplicaManager {
     )
     this.retryOrder = new RetryOrder(clock)
     this.throttle = new ReplicationThrottle('leader', { config, clock, brokerId })
-    this.fetchMemory = new FetchMemory(config)
+    this.fetchMemory = new FetchMemory(config, options.clock)
     const hasMetrics = config.get('ottla.metrics.port') !== null
     this.readerStarts = hasMetrics ? new ReaderStarts(clock) : undefined
   }

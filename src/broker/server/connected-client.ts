@@ -31,6 +31,8 @@ export class ConnectedClient implements Caller {
   metadataVersion?: number
   endsBetweenRequests?: boolean
   isEnding?: boolean
+  isFollower?: boolean
+  fetchCount?: number
   waitingApi: Caller['waitingApi']
   nextFetchAtMs?: number
   appendQueue?: NonNullable<Caller['appendQueue']>

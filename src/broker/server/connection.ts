@@ -61,8 +61,6 @@ export class Connection implements SocketReceiver {
   readonly #responses: ResponseQueue
   /** True if the next request must wait for the latest one, although their API is pipelined. */
   #isAlone = false
-  /** True for a follower, which reports its syncs while its Fetch waits. They free memory. */
-  #sendsBehindAny = false
   /** True if a complete frame has arrived that may not start yet. */
   #frameWaiting = false
   /** True while the next request waits: for `admit`, or for a raw SASL token to be checked. */
@@ -394,7 +392,6 @@ export class Connection implements SocketReceiver {
     const { last } = this.#responses
     if (last === undefined) return true
     if (this.#isAlone || entry?.pipelined === undefined) return false
-    this.#sendsBehindAny ||= entry.pipelined === 'behind any'
     if (entry.pipelined === 'behind any') return true
     // All pending requests are of the same API, so checking the last one is enough.
     if (last !== entry) return false
@@ -532,7 +529,9 @@ export class Connection implements SocketReceiver {
     if (this.#state !== 'ready') return
     const full =
       this.#frameWaiting && (this.#waitsBriefly || this.#decoder.waitingBytes >= MAX_WAITING_BYTES)
-    const lacksMemory = this.#memoryPaused && !this.#decoder.hasRoom && !this.#mayBeginRequest
+    // Followers are always read: their requests complete those of producers, which frees memory.
+    const isSpared = this.client.isFollower || this.#decoder.hasRoom
+    const lacksMemory = this.#memoryPaused && !isSpared && !this.#mayBeginRequest
     if (full || lacksMemory || this.#responsesPileUp()) this.#stopReading()
     else this.#readAgain()
     if (!this.#reading && this.client.appendQueue?.isBusy) this.#arrival.fallBehind()
@@ -555,8 +554,7 @@ export class Connection implements SocketReceiver {
    * which reconnects whenever it is disconnected, could stop all others.
    */
   get #mayBeginRequest(): boolean {
-    const isIdle =
-      this.#responses.length <= (this.#sendsBehindAny ? 1 : 0) && this.#decoder.partialBytes === 0
+    const isIdle = this.#responses.length === 0 && this.#decoder.partialBytes === 0
     return isIdle && !this.#frameWaiting && !this.#host.memory.isOverdrawn
   }
 

@@ -92,7 +92,7 @@ export class ReadThrottle {
    */
   #closeLongestWaiting(): void {
     const longestFirst = [...this.#connections]
-      .filter(({ waitingRequestBytes }) => waitingRequestBytes > 0)
+      .filter(({ waitingRequestBytes, client }) => waitingRequestBytes > 0 && !client.isFollower)
       .sort((one, other) => other.waitingRequestBytes - one.waitingRequestBytes)
     let bytes = longestFirst.reduce((sum, each) => sum + each.waitingRequestBytes, 0)
     for (const connection of longestFirst) {

@@ -43,11 +43,12 @@ export const MAX_REQUESTS_PER_TURN = 64
 /** The time after which a connection starts no more requests in one turn of the event loop. */
 export const MAX_MS_PER_TURN = 3
 /**
- * Limit on the memory for unread answers of all clients together. Above it, the connections that
- * have not read for longest are closed; holding back requests instead would let a few slow readers
- * stop everyone.
+ * Default limit on the memory for unread answers of all clients together. Above it, the connections
+ * that have not read for longest are closed.
  */
-export const MAX_RESPONSE_BYTES = 512 * 1024 * 1024
+export const MAX_UNREAD_BYTES = 512 * 1024 * 1024
+/** While fetches wait for memory, a client that has read nothing for this long is closed. */
+export const STALLED_MS = 2_000
 
 export function serverLimits(config: BrokerConfig, openFiles: number | undefined): ServerLimits {
   const affordable =

@@ -63,6 +63,9 @@ export interface ServerOptions {
   readonly readFile?: ReadStore | undefined
   /** Called when the memory of all responses that clients have not received yet has changed. */
   readonly onUnsentChanged?: (bytes: number) => void
+  /** Reports whether fetches wait for that memory. */
+  readonly isMemoryAwaited?: () => boolean
+  readonly maxUnreadBytes?: number
   /**
    * Called when a handler fails with `BrokenInvariant`: a bug after which the state cannot be
    * trusted.

@@ -37,8 +37,9 @@ import { ReadThrottle } from './read-throttle.ts'
 import { Relay, type RelayTarget } from './relay.ts'
 import { SaslListeners } from './sasl-listeners.ts'
 import {
-  MAX_RESPONSE_BYTES,
+  MAX_UNREAD_BYTES,
   type ServerLimits,
+  STALLED_MS,
   serverLimits,
   sweepIntervalMs,
 } from './server-limits.ts'
@@ -102,6 +103,7 @@ export class Server implements ConnectionHost<Connection> {
   #lastConnectionId = 0
   #sweeper: Timer | undefined
   #unsentBytes = 0
+  readonly #maxUnreadBytes: number
   #toFlush: Connection[] = []
   #toWork: Connection[] = []
   #endOfTickDue = false
@@ -119,6 +121,7 @@ export class Server implements ConnectionHost<Connection> {
     this.limits = serverLimits(options.config, options.openFiles)
     this.nowMs = options.clock.monotonicMs()
     this.maxFrameBytes = options.config.get('socket.request.max.bytes')
+    this.#maxUnreadBytes = options.maxUnreadBytes ?? MAX_UNREAD_BYTES
     this.failedLogins = new FailedLogins(options.listeners)
     this.#closingLog = new ClosingLog(options.clock, options.logger)
     this.#tls = new TlsListeners({
@@ -485,15 +488,24 @@ export class Server implements ConnectionHost<Connection> {
     const toFlush = this.#toFlush
     this.#toFlush = []
     for (const connection of toFlush) connection.flush()
-    if (this.#unsentBytes > MAX_RESPONSE_BYTES) this.#closeSlowestReaders()
+    if (this.#unsentBytes > this.#maxUnreadBytes) this.#closeSlowestReaders()
   }
 
+  /**
+   * Closes readers until the others fit the limit, and those that stall while fetches wait. Followers
+   * and the largest response do not count, so that a batch of any size gets through.
+   */
   #closeSlowestReaders(): void {
     const slowestFirst = [...this.#connections]
-      .filter((connection) => connection.unsent.queuedMemoryBytes > 0)
+      .filter(({ unsent, client }) => unsent.queuedMemoryBytes > 0 && !client.isFollower)
       .sort((one, other) => other.unsent.stalledForMs - one.unsent.stalledForMs)
+    const sizes = slowestFirst.map(({ unsent }) => unsent.queuedMemoryBytes)
+    let bytes = sizes.reduce((sum, size) => sum + size, -sizes.reduce((a, b) => Math.max(a, b), 0))
+    const isAwaited = this.#options.isMemoryAwaited?.() === true
     for (const connection of slowestFirst) {
-      if (this.#unsentBytes <= MAX_RESPONSE_BYTES) return
+      const { stalledForMs, queuedMemoryBytes } = connection.unsent
+      if (bytes <= this.#maxUnreadBytes && !(isAwaited && stalledForMs >= STALLED_MS)) return
+      bytes -= queuedMemoryBytes
       connection.close('answers are not read', { unsentBytes: connection.unsent.queuedMemoryBytes })
     }
   }
@@ -505,6 +517,7 @@ export class Server implements ConnectionHost<Connection> {
       const { staysExhausted } = this.#readThrottle
       for (const connection of this.#connections) connection.sweep(staysExhausted)
       this.#readThrottle.sweep()
+      if (this.#options.isMemoryAwaited?.()) this.#closeSlowestReaders()
       bigBuffers.sweep()
       this.#tls.sweep(this.nowMs)
       this.#sweepLater()

@@ -1,4 +1,4 @@
-import type { Chunk } from '#protocol'
+import { type Chunk, FILE_PART_BYTES } from '#protocol'
 import { bigBuffers, POOLED_FROM_BYTES } from '../../base/big-buffers.ts'
 import type { Socket } from '../../env/env.ts'
 
@@ -21,6 +21,10 @@ export class UnsentResponses {
   /** The responses of this turn of the event loop, which are written to the socket at its end. */
   #chunks: Chunk[] = []
   #chunkBytes = 0
+  /** The memory that the host counts, which includes the responses of this turn. */
+  #countedBytes = 0
+  /** The memory of the file parts since the socket last had none. */
+  #partBytes = 0
   #progress = 0
   #progressAtMs = 0
 
@@ -41,10 +45,15 @@ export class UnsentResponses {
   add(chunks: Chunk[]): void {
     const isFirst = this.#chunkBytes === 0
     if (isFirst) this.#chunks = chunks
+    let memoryBytes = 0
     for (const chunk of chunks) {
       if (!isFirst) this.#chunks.push(chunk)
       this.#chunkBytes += chunk.length
+      if (!Buffer.isBuffer(chunk)) this.#partBytes += FILE_PART_BYTES
+      memoryBytes += Buffer.isBuffer(chunk) ? chunk.length : FILE_PART_BYTES
     }
+    // Hundreds of fetches may be answered in one turn, so large responses count at once.
+    if (memoryBytes >= POOLED_FROM_BYTES) this.#count(this.#countedBytes + memoryBytes)
   }
 
   /** Writes the collected responses to the socket in one call. Returns false if there are none. */
@@ -55,7 +64,13 @@ export class UnsentResponses {
     this.#chunks = []
     this.#chunkBytes = 0
     this.#socket.write(chunks, isPooled ? () => bigBuffers.releaseAll(chunks) : undefined)
-    if (this.queuedBytes > 0 || this.#socket.queuedBytes > 0) this.update()
+    if (
+      this.#countedBytes > 0 ||
+      this.#partBytes > 0 ||
+      this.queuedBytes > 0 ||
+      this.#socket.queuedBytes > 0
+    )
+      this.update()
     return true
   }
 
@@ -67,7 +82,10 @@ export class UnsentResponses {
       this.#progressAtMs = this.#host.nowMs
     }
     this.queuedBytes = queuedBytes
-    this.#countMemory(queuedBytes - queuedFileBytes)
+    // The parts that remain are at most as many as their bytes allow.
+    this.#partBytes = Math.min(this.#partBytes, Math.ceil(queuedFileBytes / 4))
+    this.queuedMemoryBytes = queuedBytes - queuedFileBytes + this.#partBytes
+    this.#count(this.queuedMemoryBytes)
   }
 
   /** Called when the connection has closed. */
@@ -75,12 +93,14 @@ export class UnsentResponses {
     this.#chunks = []
     this.#chunkBytes = 0
     this.queuedBytes = 0
-    this.#countMemory(0)
+    this.queuedMemoryBytes = 0
+    this.#count(0)
   }
 
-  #countMemory(bytes: number): void {
-    if (bytes === this.queuedMemoryBytes) return
-    this.#host.unsentChanged(bytes - this.queuedMemoryBytes)
-    this.queuedMemoryBytes = bytes
+  #count(bytes: number): void {
+    if (bytes === this.#countedBytes) return
+    const change = bytes - this.#countedBytes
+    this.#countedBytes = bytes
+    this.#host.unsentChanged(change)
   }
 }

@@ -225,6 +225,15 @@ export class TransactionCoordinator {
     const { clock, logger } = this.#options
     const { runtime } = this.#topic
     const { key, used, max, evictable: notOngoing } = this.limit()
+    const { memory } = this.#options.config
+    // More ids than the memory allows were stored with a larger bound, and none is dropped for that.
+    const isOverfull = used > max * (9 / 8) && memory.hasLowered('ottla.transactional.ids.max')
+    if (isOverfull || memory.isHeapFull) {
+      const full = isOverfull ? 'ottla.memory.bytes' : '--max-old-space-size'
+      const message = `new transactional ids are refused: raise ${full}, or lower transactional.id.expiration.ms`
+      if (this.#mayLog()) logger.warn({ used, max }, message)
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, message)
+    }
     if (used < max) return false
     if (notOngoing === 0) {
       const message = `new transactional ids are refused: open transactions use up ${key}`

@@ -90,6 +90,7 @@ function modesOf(config: BrokerConfig) {
   return {
     storage: config.get('ottla.storage'),
     flushPolicy: config.get('ottla.flush.policy'),
+    memory: config.memory.bound,
     ...dev,
     like: config.get('ottla.like') ?? undefined,
     chaos: config.get('ottla.chaos') || undefined,

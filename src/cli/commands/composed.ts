@@ -47,10 +47,14 @@ export async function planComposed(
     {},
   )
   const planned: Planned[] = []
+  const nodeCount = clusters.reduce((sum, { nodes }) => sum + nodes.length, 0)
   for (const { nodes, topics, users: scramUsers, rules, initFile, registries } of clusters) {
     const placed = nodes.map((node) => (isOneCluster ? node : { ...node, folder: node.service }))
     const spec = { ...bare.spec, nodes: placed, topics, scramUsers, rules }
-    planned.push({ ...(await planOf({ ...bare, spec, initFile }, audience)), registries })
+    const one = await planOf({ ...bare, spec, initFile }, audience)
+    // The nodes of all clusters share the memory of this machine.
+    const sharing = one.plan.nodes.map((node) => ({ ...node, nodeCount }))
+    planned.push({ ...one, plan: { ...one.plan, nodes: sharing }, registries })
   }
   return planned
 }

@@ -3,6 +3,7 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
+import { bigBuffers } from '../../base/big-buffers.ts'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
@@ -19,6 +20,7 @@ import { trimFreedMemory } from '../../env/node/freed-memory.ts'
 import { heapUse } from '../../env/node/heap-use.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import type { ProcessLog } from '../../env/node/logger.ts'
+import { keepMemoryWithin } from '../../env/node/memory-watch.ts'
 import { hostname, openFileLimit, peerLocationOf } from '../../env/node/network-host.ts'
 import { openObjectStore } from '../../env/node/stores/open-store.ts'
 import { threadsOf } from '../../env/node/thread.ts'
@@ -88,6 +90,11 @@ export class CommandNodes {
       firstClient: host.firstClient,
       earlyPorts: host.earlyPorts,
       hasServiceProcess: true,
+      onBudgets: ({ budgets }) => {
+        if (budgets.poolBytes === Infinity) return
+        bigBuffers.maxFreeBytes = budgets.poolBytes
+        keepMemoryWithin(plan.nodes.length * budgets.brokerBytes)
+      },
       isControlled: host.isControlled === true || host.adminPort !== undefined,
       declares: false,
       init: init && (await markingImage(init)),

@@ -199,8 +199,6 @@ async function planCluster(
   const client = clientPropertiesOf(placed)
   const registries = await registriesOf(members, client, planning)
   const brokers = placed.nodes.filter(({ listeners }) => listeners.length > 0)
-  const share = String(Math.max(1, 50 / planning.brokers.length))
-  const memory = { key: 'ottla.storage.memory.max.percent', value: share, source: '--compose' }
   const nodes: PlannedNode[] = []
   for (const node of placed.nodes) {
     const { member, listeners, forBrokers, forQuorum } = node
@@ -214,7 +212,7 @@ async function planCluster(
       notes.list('the only node with the ports of --with and --set', container.name)
     }
     const own = [...keptSettings(member, notes), ...(await servicePorts(member, planning))]
-    const settings = nodeSettings(placed, node, [memory, ...own, ...given])
+    const settings = nodeSettings(placed, node, [...own, ...given])
     await requireSecurity(settings, world).catch((error: unknown) => {
       throw located(container, error)
     })

@@ -58,6 +58,13 @@ export const brokerOnlyKeys = {
     values: ['disk', 'memory'],
     doc: 'Where the logs are stored. With memory, they are lost when the broker stops, and some defaults are those for tests.',
   },
+  'ottla.memory.bytes': {
+    type: 'long',
+    scope: 'node',
+    default: null,
+    min: 128 * MIB,
+    doc: 'Memory of the node, with the process of its services. Below 2 GiB, the defaults of all budgets and of the limits on what accumulates follow from it. Unset: the limit of the container, or else three quarters of the machine. The nodes of a cluster started with one command share that.',
+  },
   'ottla.storage.memory.max.bytes': {
     type: 'long',
     scope: 'node',
@@ -71,7 +78,7 @@ export const brokerOnlyKeys = {
     default: 50,
     min: 1,
     max: 100,
-    doc: 'Like ottla.storage.memory.max.bytes, as a percentage of the memory that is free when the broker starts, or of the limit of its container if that is lower. The nodes of a cluster started with one command share it.',
+    doc: 'Like ottla.storage.memory.max.bytes, as a percentage of the memory that is free when the broker starts, or of ottla.memory.bytes if that is lower. Below 2 GiB, what an idle node needs is left out first. The nodes of a cluster started with one command share it.',
   },
   'ottla.metrics.port': {
     type: 'int',

@@ -19,7 +19,8 @@ import { type NodeParts, RunningNode } from './running-node.ts'
 const LIFECYCLE_POLL_MS = 4
 
 /** What a command or the library gives the nodes that it runs. */
-export interface Surroundings extends Pick<NodeHost, 'hasServiceProcess' | 'warn' | 'notice'> {
+export interface Surroundings
+  extends Pick<NodeHost, 'hasServiceProcess' | 'warn' | 'notice' | 'onBudgets'> {
   readonly instruments: Instruments | undefined
   readonly firstClient: FirstClient | undefined
   readonly earlyPorts: EarlyPorts | undefined
@@ -127,7 +128,7 @@ export class NodesHere {
     const shared = { apis, hold: this.hold, hasServiceProcess, init, warn, notice, machineClock }
     return new RunningNode({
       plan,
-      host: { ...shared, broker, findCluster, onDeclared },
+      host: { ...shared, broker, findCluster, onDeclared, onBudgets: surroundings.onBudgets },
       env: {
         clock,
         random: new NodeRandom(),

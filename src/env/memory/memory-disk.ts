@@ -22,6 +22,8 @@ class Directory {
 export class MemoryDisk implements Disk {
   /** The size of the disk. Writes that would exceed it fail with ENOSPC. */
   capacityBytes = Number.MAX_SAFE_INTEGER
+  /** Returns the memory that others leave. It lowers the free space, and fails no write. */
+  roomBytes = () => Number.POSITIVE_INFINITY
   #usedBytes = 0
   readonly #memory: SharedMemory = {
     take: (sizeBytes) => {
@@ -131,8 +133,14 @@ export class MemoryDisk implements Disk {
 
   async syncDirectory(): Promise<void> {}
 
+  get usedBytes(): number {
+    return this.#usedBytes
+  }
+
   space(): { freeBytes: number; totalBytes: number } {
-    const freeBytes = Math.max(0, this.capacityBytes - this.#usedBytes)
+    const freeBytes = Math.floor(
+      Math.max(0, Math.min(this.capacityBytes - this.#usedBytes, this.roomBytes())),
+    )
     return { freeBytes, totalBytes: this.capacityBytes }
   }
 

@@ -45,7 +45,7 @@ export function trimFreedMemory(): void {
   timer.unref()
 }
 
-function loadTrim(): (() => void) | undefined {
+export function loadTrim(): (() => void) | undefined {
   try {
     const trim = loadKoffi()?.load(null).func('malloc_trim', 'int', ['size_t'])
     return trim && (() => trim(0))

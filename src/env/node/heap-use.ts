@@ -6,8 +6,15 @@ export function heapUse(): { used: number; max: number } {
   return { used, max }
 }
 
-/** Returns the heap for lasting objects. The young generation is larger from Node 23 on. */
+/**
+ * Returns the heap for lasting objects. The young generation is larger from Node 23 on, and smaller
+ * in a small container.
+ */
 export function oldSpaceLimit(): number {
+  const flags = `${process.env['NODE_OPTIONS']} ${process.execArgv.join(' ')}`
+  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]
+  const { max } = heapUse()
+  if (Number(given) > 0) return Math.min(Number(given) * 1024 * 1024, max)
   const youngMib = Number.parseInt(process.versions.node, 10) < 23 ? 48 : 192
-  return heapUse().max - youngMib * 1024 * 1024
+  return max - Math.min(youngMib * 1024 * 1024, max / 10)
 }

@@ -11,6 +11,12 @@ export function usableMemoryBytes(): number {
   return Math.min(freeBytes, process.constrainedMemory() || Number.POSITIVE_INFINITY)
 }
 
+/** Returns the memory of the machine, and the limit of the container if that is lower. */
+export function machineMemory(): { totalBytes: number; containerBytes: number | undefined } {
+  const [totalBytes, limitBytes] = [totalmem(), totalMemoryBytes()]
+  return { totalBytes, containerBytes: limitBytes < totalBytes ? limitBytes : undefined }
+}
+
 /** Returns the memory of the machine, or the limit of the container if that is lower. */
 export function totalMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)

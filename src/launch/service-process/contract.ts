@@ -1,7 +1,9 @@
 // What a broker and the process of its services say to each other.
+
 import type { AclImage, ClientQuotaImage } from '../../broker/metadata/image.ts'
 import type { Charge } from '../../broker/quota/client-quotas.ts'
 import type { Setting } from '../../config/config-error.ts'
+import type { Machine } from '../../config/node-memory.ts'
 import type { ClockState } from '../../env/controllable/clock.ts'
 import type { PrivateAddress } from '../../env/node/private-port.ts'
 import type { Metric, Restoring } from '../../services/service.ts'
@@ -35,6 +37,7 @@ export interface BrokerState {
 
 export interface Start {
   readonly names: readonly Service['name'][]
+  readonly machine: Machine | undefined
   readonly settings: readonly Setting[]
   readonly host: string
   readonly address: PrivateAddress

@@ -44,8 +44,15 @@ function update(state: BrokerState): void {
   broker?.update(state)
 }
 
-async function start({ names, settings, state, clock, ...place }: Start): Promise<ServiceUrls> {
-  const config = new BrokerConfig(settings)
+async function start({
+  names,
+  settings,
+  machine,
+  state,
+  clock,
+  ...place
+}: Start): Promise<ServiceUrls> {
+  const config = new BrokerConfig(settings).fitTo(machine)
   broker = new RemoteBroker({ calls, config, clock: machineClock, logger, ...place })
   update(state)
   if (clock !== undefined) await testClock.follow(clock)

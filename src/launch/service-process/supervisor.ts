@@ -4,6 +4,7 @@ import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
 import { MIB } from '../../config/keys/row.ts'
+import { MEMORY_KEY } from '../../config/memory-budgets.ts'
 import { NetworkError, type RelayedClient, type Socket } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
@@ -46,9 +47,10 @@ export class ServiceSupervisor {
   /** Starts the process, which loads its code while the broker starts. It must be closed. */
   constructor(names: readonly Service['name'][], config: BrokerConfig) {
     this.#names = names
+    const hostBytes = config.isSet(MEMORY_KEY) ? config.get(MEMORY_KEY)! : totalMemoryBytes()
     this.#maxMemoryBytes =
       config.get('ottla.services.memory.bytes') ??
-      Math.max(MIN_DEFAULT_MEMORY_BYTES, Math.floor(totalMemoryBytes() / 2))
+      Math.max(MIN_DEFAULT_MEMORY_BYTES, Math.floor(hostBytes / 2))
     this.#child = this.#spawn()
   }
 
@@ -161,6 +163,7 @@ export class ServiceSupervisor {
     const { calls, pid } = this.#child
     const urls = await calls.call('start', {
       names: this.#names,
+      machine: node.config.memory.machine,
       settings: [...node.config.settings, ...this.#chosenPorts(node.config)],
       address: port.address,
       ...link.attach(calls),

@@ -81,7 +81,9 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (context, reque
   ])
   const bucketFailure = failure || null
   const wrongClocks = (request.includeDifferences && isAllowed && settingsWatch?.wrongClocks) || []
-  return { throttleTimeMs: 0, results, bucketFailure, differences, wrongClocks, unreachableNodes }
+  const bound = request.includeMemoryOrigin && isAllowed ? context.broker.config.memory.bound : null
+  const ofNodes = { differences, wrongClocks, unreachableNodes }
+  return { throttleTimeMs: 0, results, bucketFailure, memoryOrigin: bound?.origin ?? null, ...ofNodes }
 }
 
 /** Resolves to null if a broker's settings are unknown. The client then asks each node itself. */

@@ -32,6 +32,8 @@ interface TopicFetched {
 }
 
 const READ_COMMITTED = 1
+/** The kernel takes a few large responses for a client that reads none. */
+const FETCHES_OF_KNOWN_READER = 12
 const NONE_REFUSED: readonly PartitionFetch[] = []
 
 /** Before this version, records are legacy messages: magic 0, or magic 1 in v2 and v3. */
@@ -73,6 +75,8 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     return spaced({ throttleTimeMs: 0, errorCode: fetchContext, sessionId: 0, responses: [] })
   }
   if (follower !== undefined) context.usage?.exempt()
+  context.caller.isFollower ||= follower !== undefined
+  context.caller.fetchCount = (context.caller.fetchCount ?? 0) + 1
   const maxBytes = Math.min(
     Math.max(request.maxBytes, 0),
     context.broker.config.get('fetch.max.bytes'),
@@ -99,6 +103,7 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     onlyNews: fetchContext.session !== undefined,
     // A fetch that may read none of its partitions is answered at once.
     session: refusals.length === fetchContext.session?.size ? undefined : fetchContext.session,
+    isKnownReader: context.caller.fetchCount > FETCHES_OF_KNOWN_READER,
     sendsFiles: context.caller.sendsFiles,
     cutsLastBatch: follower === undefined && !departsFor(context, 'whole batches'),
     messages: context.apiVersion < FIRST_VERSION_WITH_BATCHES ? messagesFor(context) : undefined,

@@ -39,7 +39,7 @@ export class OffsetMemory {
       account.clientHost = clientHost
       this.#count.keepOffsets(clientHost, account.bytes)
     }
-    return this.#count.roomForOffsets(account?.clientHost ?? clientHost)
+    return this.#count.roomForOffsets(account?.clientHost ?? clientHost, account !== undefined)
   }
 
   add(groupId: string, bytes: number): void {

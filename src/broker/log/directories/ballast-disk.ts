@@ -10,25 +10,31 @@ const BLOCK_BYTES = 4 * 1024
 const SMALL_FILE = /(\.(index|timeindex|txnindex|metadata)|leader-epoch-ids)$/
 /** Files that are too many or too large to get all of the ballast. Most deletions need none. */
 const INESSENTIAL_FILE = /(index|leader-epoch-checkpoint|\.checkpoint)$/
+/** The files that each start creates. */
+const FILE_FOR_START = /(\.lock|quorum-state)$/
 
 /**
  * Returns a disk that repeats a call for which there was no space, with space from the ballast of
  * its log directory. The records of topics get none of that.
  */
 export function withBallast(disk: Disk, ballasts: readonly Ballast[]): Disk {
-  const release = (path: string, error: unknown, sizeBytes: number): void => {
-    if (!lacksSpace(error)) throw error
+  const ballastOf = (path: string) => {
     const folder = dirname(resolve(path))
     const ballastIn = (at: string) => ballasts.find(({ directory }) => resolve(directory) === at)
-    const ballast = ballastIn(folder) ?? ballastIn(dirname(folder))
-    if (!ballast?.release(sizeBytes, !INESSENTIAL_FILE.test(path))) throw error
+    return ballastIn(folder) ?? ballastIn(dirname(folder))
   }
+  const fail = (path: string, error: unknown): never => {
+    ballastOf(path)?.failures.note(error)
+    throw error
+  }
+  const release = (path: string, error: unknown, sizeBytes: number): boolean =>
+    lacksSpace(error) && ballastOf(path)?.release(sizeBytes, !INESSENTIAL_FILE.test(path)) === true
   const retrySync = <Result>(path: string, call: () => Result): Result => {
     for (let sizeBytes = BLOCK_BYTES; ; sizeBytes *= 2) {
       try {
         return call()
       } catch (error) {
-        release(path, error, sizeBytes)
+        if (!release(path, error, sizeBytes)) fail(path, error)
       }
     }
   }
@@ -37,7 +43,9 @@ export function withBallast(disk: Disk, ballasts: readonly Ballast[]): Disk {
       try {
         return await call()
       } catch (error) {
-        release(path, error, sizeBytes)
+        if (release(path, error, sizeBytes)) continue
+        const mayTakeInode = lacksSpace(error) && FILE_FOR_START.test(path)
+        if (!(mayTakeInode && (await ballastOf(path)?.releaseFile()))) fail(path, error)
       }
     }
   }
@@ -52,6 +60,14 @@ export function withBallast(disk: Disk, ballasts: readonly Ballast[]): Disk {
   const create = disk.create?.bind(disk)
   return override(disk, {
     open: (path, mode) => withRetries(retrySync(path, () => disk.open(path, mode))),
+    makeDirectory: (path) => {
+      try {
+        return disk.makeDirectory(path)
+      } catch (error) {
+        return fail(path, error)
+      }
+    },
+    lockDirectory: (directory) => retry(`${directory}/.lock`, () => disk.lockDirectory(directory)),
     rename: (from, to) => retrySync(to, () => disk.rename(from, to)),
     replaceWhole: (path, content) => retry(path, () => disk.replaceWhole(path, content)),
     ...(create && { create: (path) => retry(path, () => create(path)).then(withRetries) }),

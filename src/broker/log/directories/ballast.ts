@@ -1,7 +1,11 @@
 import { DiskError, type DiskSpace } from '../../../env/env.ts'
 import type { LogEnv } from '../log-context.ts'
+import { FailingWrites } from './failing-writes.ts'
 
 export const BALLAST = '.ottla-ballast'
+
+/** Empty files hold inodes for the lock and the metadata, without which a node does not start. */
+const SPARE_FILES = Array.from({ length: 8 }, (_, index) => `${BALLAST}-${index}`)
 
 const MIB = 1024 * 1024
 const BASE_BYTES = 16 * MIB
@@ -21,6 +25,8 @@ const AMPLE_DELAY_MS = 60_000
  */
 export class Ballast {
   readonly directory: string
+  /** Learns of the failed calls that the ballast could not help. */
+  readonly failures: FailingWrites
   readonly #env: LogEnv
   readonly #path: string
   readonly #startedMs: number
@@ -32,10 +38,12 @@ export class Ballast {
   #isInUse = false
   #filling: Promise<void> | undefined
   #isClosed = false
+  #hasSpareFiles = false
 
   constructor(env: LogEnv, directory: string) {
     this.directory = directory
     this.#env = env
+    this.failures = new FailingWrites(env, directory)
     this.#path = `${directory}/${BALLAST}`
     this.#startedMs = env.clock.monotonicMs()
   }
@@ -46,12 +54,14 @@ export class Ballast {
     if (this.#isClosed || totalBytes >= Number.MAX_SAFE_INTEGER) return
     const bytes = Math.min(BASE_BYTES + logCount * BYTES_PER_LOG, totalBytes * MAX_SHARE)
     this.#wantedBytes = bytes - (bytes % STEP_BYTES)
-    if (this.#sizeBytes >= this.#wantedBytes || freeBytes < 2 * this.#wantedBytes) return
+    const isComplete = this.#sizeBytes >= this.#wantedBytes && this.#hasSpareFiles
+    if (isComplete || freeBytes < 2 * this.#wantedBytes || this.failures.lackSpace) return
     const isYoung = this.#env.clock.monotonicMs() - this.#startedMs < AMPLE_DELAY_MS
     if (isYoung && freeBytes > AMPLE_BYTES) return
     this.#filling ??= this.#fill()
       .catch((error: unknown) => {
         if (!(error instanceof DiskError)) throw error
+        this.failures.note(error)
         this.#env.logger.warn({ reason: error.message }, 'the ballast file could not be written')
       })
       .finally(() => {
@@ -72,6 +82,8 @@ export class Ballast {
         this.#sizeBytes = file.sizeBytes()
       }
       await file.sync()
+      for (const name of SPARE_FILES) disk.open(`${this.directory}/${name}`, 'create').close()
+      this.#hasSpareFiles = true
       await disk.syncDirectory(this.directory)
     } finally {
       file.close()
@@ -95,6 +107,18 @@ export class Ballast {
       this.#env.logger.warn({ path: this.#path }, message)
     }
     this.#isInUse = true
+    return true
+  }
+
+  /** Frees an inode, at last that of the ballast itself. Resolves to false if none is left. */
+  async releaseFile(): Promise<boolean> {
+    const { disk } = this.#env
+    const found = disk.list(this.directory).filter(({ name }) => name.startsWith(BALLAST))
+    const file =
+      found.find(({ sizeBytes, name }) => sizeBytes === 0 && name !== BALLAST) ?? found[0]
+    if (file === undefined) return false
+    this.#hasSpareFiles = false
+    await disk.remove(`${this.directory}/${file.name}`)
     return true
   }
 

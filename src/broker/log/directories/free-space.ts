@@ -2,6 +2,8 @@ import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { DiskSpace } from '../../../env/env.ts'
 import type { LogEnv } from '../log-context.ts'
 import { reserveBytesOf } from '../writing/space-reserve.ts'
+import type { Ballast } from './ballast.ts'
+import type { FailingWrites } from './failing-writes.ts'
 
 /** The deletions of one trim or one run of retention follow each other within this time. */
 const FREEING_MS = 3_000
@@ -12,7 +14,7 @@ const FREEING_MS = 3_000
  * accepted is still committed.
  */
 export class FreeSpace {
-  /** True while less than the reserve is free. */
+  /** True while less than the reserve is free, or writes keep failing for lack of space. */
   isShort = false
   reserveBytes = 0
   /** The result of the last check. Undefined if that has failed. */
@@ -29,12 +31,19 @@ export class FreeSpace {
   readonly #env: LogEnv
   readonly #config: BrokerConfig
   readonly #path: string
+  readonly failures: FailingWrites
   readonly #onError: (error: unknown) => void
 
-  constructor(env: LogEnv, config: BrokerConfig, path: string, onError: (error: unknown) => void) {
+  constructor(
+    env: LogEnv,
+    config: BrokerConfig,
+    { directory, failures }: Pick<Ballast, 'directory' | 'failures'>,
+    onError: (error: unknown) => void,
+  ) {
     this.#env = env
     this.#config = config
-    this.#path = path
+    this.#path = directory
+    this.failures = failures
     this.#onError = onError
   }
 
@@ -78,7 +87,11 @@ export class FreeSpace {
     try {
       const space = this.#env.disk.space(this.#path)
       // A disk in memory is not awaited, so that no batch gets past its limit.
-      this.#update(space instanceof Promise ? await space : space)
+      const measured = space instanceof Promise ? await space : space
+      const isExplained = measured.freeBytes < reserveBytesOf(this.#config, measured.totalBytes)
+      if (isExplained || this.#config.get('ottla.storage') === 'memory') this.failures.forget()
+      else if (this.failures.lackSpace) await this.failures.review()
+      this.#update(measured)
     } catch (error) {
       this.measured = undefined
       this.#onError(error)
@@ -88,18 +101,26 @@ export class FreeSpace {
   #update(space: DiskSpace): void {
     const { freeBytes, totalBytes } = space
     const reserveBytes = reserveBytesOf(this.#config, totalBytes)
-    const isShort = freeBytes < reserveBytes
+    const { lasting } = this.failures
+    const isShort = freeBytes < reserveBytes || lasting !== undefined
     this.measured = space
     this.reserveBytes = reserveBytes
     // Both figures allow for admitted records that are not written yet.
-    this.#followerBytes = freeBytes - reserveBytes / 2 - this.#admittedBytes
+    this.#followerBytes = lasting ? 0 : freeBytes - reserveBytes / 2 - this.#admittedBytes
     this.#allowanceBytes = (isShort ? this.#followerBytes : freeBytes - reserveBytes) / 2
     this.#admittedBytes = 0
     if (isShort === this.isShort) return
     this.isShort = isShort
     const { logger } = this.#env
     const fields = { directory: this.#path, freeBytes, reserveBytes }
-    if (isShort) logger.error(fields, 'too little free space for logs: producers are refused')
+    if (lasting !== undefined) {
+      const advice = 'free inodes (df -i), raise the quota, or delete a topic'
+      logger.error(
+        { reason: lasting.message, advice, ...fields },
+        'too little free space for logs: producers are refused',
+      )
+    } else if (isShort)
+      logger.error(fields, 'too little free space for logs: producers are refused')
     else logger.info(fields, 'enough free space for logs again: producers are accepted')
   }
 }

@@ -55,6 +55,8 @@ export class LogDirectory implements LogHome {
   offline: DiskError | undefined = undefined
   /** True while `DiskWatch` finds that the disk does not respond. */
   isHung = false
+  /** True instead of `isHung` if the cause is a lack of file descriptors. */
+  lacksDescriptors = false
   readonly space: FreeSpace
   readonly ballast: Ballast
   expectedLogs = 0
@@ -90,7 +92,7 @@ export class LogDirectory implements LogHome {
     this.epochIds = new EpochIdFile(env.disk, path)
     this.remover = new FolderRemover(env.clock, (name) => this.#removeFolder(name))
     this.ballast = ballast
-    this.space = new FreeSpace(env, config, path, (error) => {
+    this.space = new FreeSpace(env, config, ballast, (error) => {
       if (!this.isClosed) this.tolerate(error, 'the free disk space cannot be determined')
     })
     this.#onFailure = onFailure

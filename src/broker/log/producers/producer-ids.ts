@@ -1,4 +1,19 @@
+import type { Clock, Logger } from '../../../env/env.ts'
 import type { ProducerState } from './producer-state.ts'
+
+/** After this time no default client repeats a batch: librdkafka's message.timeout.ms is longest. */
+export const RETRY_HORIZON_MS = 330_000
+const SWEEP_MS = 10_000
+export const NO_ROOM_FOR_IDS =
+  'new producer ids are refused: the memory for ottla.producer.ids.max is used up. Ids make room once they are idle for six minutes; reuse producers, or raise ottla.memory.bytes'
+
+/** A limit that follows from the node's memory. No id is dropped for it that may still retry. */
+export interface MemoryForIds {
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Returns the most ids that the memory holds now. */
+  readonly max: () => number
+}
 
 /**
  * Limits the producer ids that the logs of a broker keep: each log, and all of them together, since
@@ -12,7 +27,15 @@ export class ProducerIds {
   /** The count above which ids are dropped. It exceeds `#max` if open transactions needed more. */
   #limit: number
 
-  constructor(maxPerLog: number, max: number) {
+  readonly #memory: MemoryForIds | undefined
+  /** Ids from snapshots count as seen at this time. */
+  readonly #startedMs: number
+  #sweptMs = Number.NEGATIVE_INFINITY
+  #warnedMs = Number.NEGATIVE_INFINITY
+
+  constructor(maxPerLog: number, max: number, memory?: MemoryForIds) {
+    this.#memory = memory
+    this.#startedMs = memory?.clock.monotonicMs() ?? 0
     this.#maxPerLog = maxPerLog
     this.#max = max
     this.#limit = max
@@ -28,6 +51,51 @@ export class ProducerIds {
     this.#logs.add(producers)
     this.#limitTo(this.#maxPerLog, producers)
     if (this.#count > this.#limit) this.#makeRoom()
+    if (size > countedSize) this.#dropIdleIfFull()
+  }
+
+  get count(): number {
+    return this.#count
+  }
+
+  /** The number of ids that would make room for new ones. */
+  get evictableCount(): number {
+    if ((this.#memory?.max() ?? Infinity) === Infinity) return this.#count
+    return [...this.#logs].reduce((sum, producers) => sum + this.#idleOf(producers).length, 0)
+  }
+
+  /**
+   * Reports whether a leader may take a new id into this log. At the limit, logs with few ids still
+   * may, so that the clients of one topic do not stop those of the others.
+   */
+  admitsNew({ size }: ProducerState): boolean {
+    if (this.#memory === undefined) return true
+    this.#dropIdleIfFull()
+    const { clock, logger } = this.#memory
+    const max = this.#memory.max()
+    const hasFew = size === 0 || size < max / this.#logs.size / 2
+    if (this.#count < max * (hasFew ? 5 / 4 : 1)) return true
+    if (clock.monotonicMs() - this.#warnedMs < 6 * SWEEP_MS) return false
+    this.#warnedMs = clock.monotonicMs()
+    logger.warn({ used: this.#count, max }, NO_ROOM_FOR_IDS)
+    return false
+  }
+
+  #idleOf(producers: ProducerState): ReturnType<ProducerState['idleSince']> {
+    const clock = this.#memory?.clock
+    if (clock === undefined || clock.monotonicMs() - this.#startedMs < RETRY_HORIZON_MS) return []
+    return producers.idleSince(clock.now() - RETRY_HORIZON_MS)
+  }
+
+  #dropIdleIfFull(): void {
+    if (this.#memory === undefined || this.#count < this.#memory.max()) return
+    const nowMs = this.#memory.clock.monotonicMs()
+    if (nowMs - this.#sweptMs < SWEEP_MS) return
+    this.#sweptMs = nowMs
+    for (const producers of this.#logs) {
+      for (const entry of this.#idleOf(producers)) producers.remove(entry)
+      this.#limitTo(this.#maxPerLog, producers)
+    }
   }
 
   /** Stops counting the producers of a log. Must be called when the log has closed. */

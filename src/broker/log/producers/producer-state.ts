@@ -353,6 +353,17 @@ export class ProducerState {
     for (const entry of idle.slice(0, surplus)) this.#entries.delete(entry.producerId)
   }
 
+  /** Returns the producers without an open transaction that the broker has not seen since `ms`. */
+  idleSince(ms: number): ProducerEntry[] {
+    const isIdle = (entry: ProducerEntry) =>
+      entry.transactionStart === NO_OFFSET && entry.seenMs < ms
+    return [...this.#entries.values()].filter(isIdle)
+  }
+
+  remove({ producerId }: ProducerEntry): void {
+    this.#entries.delete(producerId)
+  }
+
   lastBatches(): Map<number, LastBatch> {
     const last = new Map<number, LastBatch>()
     for (const { producerId, epoch, batches } of this.#entries.values()) {

@@ -60,7 +60,7 @@ export interface AppendRules {
   nowMs: number
   /** As in `Clock`. A record with the real date is not from the future. */
   fakedBackMs?: number | undefined
-  readonly limits: DecompressionLimits
+  limits: DecompressionLimits
   readonly validatesCompressed: boolean
 }
 

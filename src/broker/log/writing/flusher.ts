@@ -16,7 +16,7 @@ export interface FlusherHost {
   synced(offset: number): void
   syncFailed(error: DiskError): void
   /** Called when there was no file descriptor for a sync, which must be requested again. */
-  syncPostponed(): void
+  syncPostponed(error: unknown): void
 }
 
 /**
@@ -99,7 +99,7 @@ export class Flusher {
       const since = this.#segments.filter((segment) => !before.includes(segment))
       this.#segments = [...before, ...since].filter(({ removed }) => !removed)
       this.#directoriesChanged = true
-      this.#host.syncPostponed()
+      this.#host.syncPostponed(error)
     }
   }
 

@@ -21,6 +21,7 @@ import { reusesSequence } from '../keys/client-batches.ts'
 import type { IndexLifecycle } from '../keys/index-lifecycle.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { LogState } from '../log-state.ts'
+import { NO_ROOM_FOR_IDS } from '../producers/producer-ids.ts'
 import { knownEndOf, type LogHints } from '../recovery/recovery-options.ts'
 import { type Admission, type AppendRules, admit, admitAgain } from './append-check.ts'
 import {
@@ -77,12 +78,22 @@ export class LogAppends {
 
   /** Returns the rules for a client's batch that arrives now. */
   currentRules(): AppendRules {
+    const config = this.#log.owner.config()
     return {
       ...this.#rules,
-      config: this.#log.owner.config(),
+      config,
+      limits: this.#limitsFor(config),
       nowMs: this.#parts.context.env.clock.now(),
       fakedBackMs: this.#parts.context.env.clock.fakedBackMs?.(),
     }
+  }
+
+  /** Returns the limits on decompression. In little memory, they grow with the topic's batches. */
+  #limitsFor(config: AppendRules['config']): AppendRules['limits'] {
+    const { decompressionLimits: limits, maxProducedBytes } = this.#parts.context
+    if (maxProducedBytes >= limits.maxBytes) return limits
+    const maxBytes = Math.max(maxProducedBytes, 16 * config['max.message.bytes'])
+    return { maxRatio: limits.maxRatio, maxBytes: Math.min(maxBytes, limits.maxBytes) }
   }
 
   fromClient(batch: Buffer, leaderEpoch: number, checked: Admission | undefined): AppendResult {
@@ -90,6 +101,7 @@ export class LogAppends {
     const config = this.#log.owner.config()
     const nowMs = this.#parts.context.env.clock.now()
     rules.config = config
+    rules.limits = this.#limitsFor(config)
     rules.nowMs = nowMs
     rules.fakedBackMs = this.#parts.context.env.clock.fakedBackMs?.()
     const admitted = checked === undefined ? admit(batch, rules) : admitAgain(checked, nowMs)
@@ -118,6 +130,10 @@ export class LogAppends {
         const { lastOffset, offsetDelta, timestampMs } = known
         if (this.#reusesSequence(admitted, lastOffset - offsetDelta)) return reusesSequence
         return duplicate(lastOffset - offsetDelta, lastOffset, appendTimeMs < 0 ? -1 : timestampMs)
+      }
+      const isNew = producers.epochOf(producerIdOf(admitted, 0)) === -1
+      if (isNew && !this.#parts.context.producerIds.admitsNew(producers)) {
+        return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, NO_ROOM_FOR_IDS)
       }
       const errorCode = producers.check(admitted, true)
       if (errorCode !== ErrorCode.NONE) return refuseAppend(errorCode)

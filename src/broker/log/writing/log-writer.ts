@@ -5,7 +5,7 @@ import { DiskError, type DiskFile, type Timer } from '../../../env/env.ts'
 import { lastOffsetOf } from '../../../records/batch.ts'
 import { allDone } from '../all-done.ts'
 import { isDueToRoll } from '../deletion/retention.ts'
-import { isRetriable, RETRY_MS, storageError } from '../disk-errors.ts'
+import { isRetriable, lacksSpace, RETRY_MS, storageError } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import type { OffsetRange } from '../scrub/damaged-offsets.ts'
 import type { LogFiles } from '../segments/log-files.ts'
@@ -25,6 +25,8 @@ export interface WriterHost {
   readonly isAbandoned: () => boolean
   /** False while a failed write should wait even if there is space. */
   readonly mayRetry: () => boolean
+  /** Called each time that a write or sync has failed for lack of space or descriptors. */
+  readonly postponed?: (error: unknown) => void
   /** Makes the ids of the leader epochs durable. Returns undefined if they are. */
   readonly storeEpochIds: () => Promise<void> | undefined
   /** Encodes the producer state as of the last accepted batch. */
@@ -109,7 +111,10 @@ export class LogWriter {
       persistSealed: (segment) => this.#persistSealed(segment),
       synced: (offset) => this.#synced(offset),
       syncFailed: (error) => this.fail(error),
-      syncPostponed: () => this.#retryLater(),
+      syncPostponed: (error) => {
+        this.#host.postponed?.(error)
+        this.#retryLater()
+      },
     })
   }
 
@@ -373,11 +378,12 @@ export class LogWriter {
       this.fail(error)
       return
     }
+    this.#host.postponed?.(error)
     if (!this.isStalled) {
       const fields = { err: error, directory: this.#directory }
       this.#context.env.logger.warn(
         fields,
-        'a write failed for lack of disk space or file descriptors; will retry',
+        `a write failed for lack of ${lacksSpace(error) ? 'disk space' : 'file descriptors (ulimit -n)'}; will retry`,
       )
     }
     this.isStalled = true

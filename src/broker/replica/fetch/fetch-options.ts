@@ -27,6 +27,8 @@ export interface SessionFetch {
 }
 
 export interface FetchOptions {
+  /** True if the connection has taken many responses, which one that never reads cannot. */
+  readonly isKnownReader?: boolean
   readonly maxWaitMs: number
   readonly minBytes: number
   readonly maxBytes: number

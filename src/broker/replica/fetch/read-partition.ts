@@ -1,4 +1,4 @@
-import { ErrorCode } from '#protocol'
+import { ErrorCode, FILE_PART_BYTES } from '#protocol'
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { pushAll } from '../../../base/push-all.ts'
 import { sizeOf } from '../../../records/batch.ts'
@@ -161,6 +161,9 @@ function readRecords(
   const turn = fetch.turnFor(target)
   if (turn !== undefined) return turn.then(() => readPartition(fetch, target))
   fetch.turnBytes += BYTES_PER_READ
+  const isLocal = target.fetchOffset >= partition.log.localLogStartOffset
+  const waiting = messages === undefined && isLocal ? undefined : waitForMemory(fetch, target)
+  if (waiting !== undefined) return waiting
   if (messages !== undefined) {
     // This limit is not reduced when memory is short, because an old client that receives part of a
     // message takes the message for too large.
@@ -168,12 +171,20 @@ function readRecords(
     return readMessages(fetch, target, partition, setBytes, messages)
   }
   const limit = Math.max(Math.min(target.maxBytes, allowedBytes - fetch.bytes), 0)
-  if (target.fetchOffset < partition.log.localLogStartOffset) {
+  if (!isLocal) {
     return readRemote(fetch, target, partition, limit).then((isAdded) =>
       isAdded ? undefined : readPartition(fetch, target),
     )
   }
   return readLocal(fetch, target, partition, limit)
+}
+
+/** If a client has to wait for memory, returns a promise that reads the partition after that. */
+function waitForMemory(fetch: FetchResponseBuilder, target: PartitionFetch) {
+  if (fetch.options.follower !== undefined) return undefined
+  return fetch.directory.fetchMemory
+    .reserveFor(fetch, fetch.options.isKnownReader)
+    ?.then(() => readPartition(fetch, target))
 }
 
 function readLocal(
@@ -197,8 +208,11 @@ function readLocal(
         : undefined
     if (located !== undefined) {
       fetch.turnBytes += located.verifiedBytes
+      fetch.countRead(FILE_PART_BYTES)
       return fetch.addRecords(target, partition, located)
     }
+    const waiting = waitForMemory(fetch, target)
+    if (waiting !== undefined) return waiting
     const slice = partition.reads.read(target.fetchOffset, turnLimit, upTo, fetch.bytes === 0)
     if (
       slice instanceof Promise ||

@@ -6,6 +6,7 @@ import { brokenLinks, underReplicated, unreachable } from './cluster-faults.ts'
 import { differingNodes, singleCopies, tooFewRacks } from './cluster-warnings.ts'
 import type { ClientCommand } from './command.ts'
 import { warnOfGaps } from './gaps.ts'
+import { memoryBounds } from './memory-bounds.ts'
 import { openPorts } from './open-ports.ts'
 import { facts, sections, table } from './output.ts'
 import { unverifiedTokens } from './unverified-tokens.ts'
@@ -63,6 +64,7 @@ export const command: ClientCommand = {
             ]),
             'no brokers',
           ),
+          memory: await memoryBounds(client, brokerIds),
           unreachableNodes: links,
           underReplicatedPartitions: await underReplicated(client),
           openPorts: await openPorts(client, brokerIds),
