@@ -310,6 +310,11 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'sim-appends': CRASHES,
   'disk-kill': REAL_FILES,
   'disk-full': REAL_FILES,
+  'small-container': [
+    ...broker('server/', 'replica/fetch/'),
+    ...below('src/config', 'memory-budgets.ts', 'node-memory.ts'),
+    'src/env/node/memory-watch.ts',
+  ],
   'from-git': [...PACKAGE, ...own('install')],
   'from-git-global': [...PACKAGE, ...own('runtimes/')],
   'from-git-node26': [...PACKAGE, ...own('runtimes/')],

@@ -169,7 +169,13 @@ export class NodeMemory {
 
   /** What is left for new partitions, groups and their offsets. */
   get roomBytes(): number {
-    return Math.min(this.sharedRoomBytes, this.#heapRoomBytes(HEAP_FOR_SHARED))
+    return Math.min(this.#boundRoomBytes, this.#heapRoomBytes(HEAP_FOR_SHARED))
+  }
+
+  /** Leaves a part of the logs in memory free, so that partitions are refused before records. */
+  get #boundRoomBytes(): number {
+    const storeBytes = this.budgets.keys.get(STORE)?.value ?? Infinity
+    return this.sharedRoomBytes - (storeBytes === Infinity ? 0 : storeBytes / 5)
   }
 
   /** True if there is no room even for what working clients add: members, offsets and ids. */
@@ -179,7 +185,7 @@ export class NodeMemory {
 
   /** The key that ends a lack of `roomBytes` if it is raised. */
   get limitingKey(): string {
-    const isHeap = this.#heapRoomBytes(HEAP_FOR_SHARED) < this.sharedRoomBytes
+    const isHeap = this.#heapRoomBytes(HEAP_FOR_SHARED) < this.#boundRoomBytes
     return isHeap ? '--max-old-space-size' : MEMORY_KEY
   }
 

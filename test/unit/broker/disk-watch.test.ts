@@ -5,11 +5,12 @@ import { expect, it, onTestFinished } from 'vitest'
 import { DiskWatch } from '../../../src/broker/disk-watch.ts'
 import { LogManager } from '../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
+import { DiskError } from '../../../src/env/env.ts'
 import { NodeDisk } from '../../../src/env/node/disk.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { testEnv } from './log/harness.ts'
 
-it('a disk on which a record waits is hung only while it completes no other sync', async () => {
+it('a disk on which a record waits is hung only while it completes no other sync, and has descriptors', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'ottla-disk-watch-'))
   const env = testEnv(new NodeDisk())
   const logs = await LogManager.open({
@@ -37,4 +38,9 @@ it('a disk on which a record waits is hung only while it completes no other sync
   }
   expect(await isHungAfter(() => env.disk.syncDirectory(directory))).toBe(false)
   expect(await isHungAfter(() => env.disk.whenWritable(directory))).toBe(true)
+  env.lines.length = 0
+  const [first] = logs.directories
+  const lack = async () => first.space.failures.note(new DiskError('EMFILE', directory, 'open'))
+  expect([await isHungAfter(lack), first.lacksDescriptors]).toEqual([false, true])
+  expect(env.lines.map(({ message }) => message)).toEqual([expect.stringContaining('ulimit -n')])
 })

@@ -247,3 +247,28 @@ it('a node that keeps less gets no leadership either, unless the topic has its o
   await cluster.ottla('config set -t ledger retention.ms=-1')
   expect(await cluster.ottla('cluster rebalance --yes')).toMatchObject({ code: 0 })
 })
+
+it('each broker takes the partitions that its own memory holds, and cluster info shows its bound', async () => {
+  const small = { 'ottla.memory.bytes': `${2 ** 27}` }
+  const cluster = await newCluster(small)
+  await cluster.start(0, { 'ottla.memory.bytes': `${2 ** 30}` })
+  await cluster.start(1, small)
+  const count = cluster.brokers[1].context.config.get('ottla.partitions.per.broker.max') + 1
+  const admin = await cluster.admin()
+  const createOn = (id: number) => {
+    const replicaAssignment = Array.from({ length: count }, (_, partition) => ({
+      partition,
+      replicas: [id],
+    }))
+    return admin.createTopics({
+      topics: [{ topic: 't', replicaAssignment }],
+      validateOnly: true,
+      waitForLeaders: false,
+    })
+  }
+  await expect(createOn(1)).rejects.toMatchObject({ errors: [{ type: 'INVALID_PARTITIONS' }] })
+  await createOn(0)
+  expect((await cluster.ottla('cluster info')).stdout).toMatch(
+    /^ *1 +128 MiB +from ottla.memory.bytes$/m,
+  )
+})

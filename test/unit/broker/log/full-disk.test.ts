@@ -4,6 +4,7 @@ import { BALLAST } from '../../../../src/broker/log/directories/ballast.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { reserveBytesOf } from '../../../../src/broker/log/writing/space-reserve.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { DiskError } from '../../../../src/env/env.ts'
 import { buildMarker } from '../../../../src/records/transaction-marker.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { NOW_MS } from '../../manual-clock.ts'
@@ -146,5 +147,53 @@ describe('batches that wait for space', () => {
       await pass(1_500)
       expect(each.sizeBytes).toBeLessThan(60_000)
     }
+  })
+})
+
+describe('a disk with free bytes', () => {
+  it.each([
+    ['open', 'ENOSPC'],
+    ['write', 'EDQUOT'],
+  ] as const)('is full for as long as each %s fails with %s', async (operation, code) => {
+    const disk = diskOf(100 * GIB)
+    const { logs, log, pass } = await open(disk)
+    const heal = disk.inject({ operation, code })
+    append(log, 'a')
+    await pass(7_000)
+    expect([logs.lacksRoom, log.appends.admitsFetched]).toEqual([true, false])
+    await log.abandon()
+    await pass(20_000)
+    expect(logs.lacksRoom).toBe(true)
+    heal()
+    await pass(7_000)
+    expect(logs.lacksRoom).toBe(false)
+  })
+
+  it('is not full because of one failed write', async () => {
+    const disk = diskOf(100 * GIB)
+    const { logs, log, pass } = await open(disk)
+    disk.inject({ operation: 'write', code: 'ENOSPC', path: /\.log$/, times: 1 })
+    append(log, 'a')
+    for (let step = 0; step < 10; step++) {
+      await pass(1_000)
+      expect(logs.lacksRoom).toBe(false)
+    }
+    expect(log.writtenOffset).toBe(1)
+  })
+
+  it('gives a spare inode to the state of the quorum, and to no segment', async () => {
+    const disk = diskOf()
+    const { logs, pass } = await open(disk)
+    await pass(1_000)
+    const spares = () => disk.files().filter((file) => file.includes(`${BALLAST}-`)).length
+    const [before, { replaceWhole }] = [spares(), disk]
+    disk.replaceWhole = async (path, content) => {
+      if (spares() === before) throw new DiskError('ENOSPC', path, 'replace')
+      return replaceWhole.call(disk, path, content)
+    }
+    disk.makeDirectory('/data/__cluster_metadata-0')
+    await expect(logs.disk.replaceWhole('/data/t-0/0.snapshot', Buffer.alloc(1))).rejects.toThrow()
+    await logs.disk.replaceWhole('/data/__cluster_metadata-0/quorum-state', Buffer.alloc(1))
+    expect(spares()).toBe(before - 1)
   })
 })

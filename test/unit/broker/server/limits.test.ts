@@ -209,6 +209,30 @@ describe('deadlines', () => {
     expect(closeReasons()).toEqual(['request arrives too slowly'])
   })
 
+  test('a follower is read while producers hold twice the memory of requests', async () => {
+    const { connect, server } = await serve(
+      {
+        Produce: { versions: [3, 9], handle: () => new Promise(() => {}) },
+        Fetch: {
+          versions: [4, 12],
+          handle: ({ caller }) => {
+            caller.isFollower = true
+            return fetchOf(1)
+          },
+        },
+      },
+      { keys: { 'queued.max.request.bytes': String(MIB) } },
+    )
+    const [follower, producer] = [await connect(), await connect()]
+    follower.send(fetch(1))
+    await follower.responses(1)
+    producer.send(produce(1, 3 * MIB))
+    await until(() => server.memory.isOverdrawn)
+    follower.send(fetch(2))
+    await follower.responses(2)
+    expect(follower.correlationIds).toEqual([1, 2])
+  })
+
   test('a silent connection without authentication is closed as idle', async () => {
     const { connect, closeReasons } = await serve(apis, {
       keys: { 'ottla.connection.handshake.timeout.ms': '50', 'connections.max.idle.ms': '400' },

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { EVICTION_CANDIDATES } from '../../../../src/broker/txn/eviction.ts'
 import { ID, TIMEOUT_MS, TransactionWorld } from './transaction-world.ts'
@@ -29,6 +29,16 @@ describe('at the limit on transactional ids', () => {
     }
     expect(await idsIn(world)).toEqual(['a', 'c', 'd'])
     expect(world.lines.at(-1)?.message).toContain(KEY)
+  })
+
+  it('none is evicted if more are stored than the memory allows', async () => {
+    const world = await TransactionWorld.open({ [KEY]: '10' }, 5)
+    await take(world, 'stored', 10)
+    const get = world.config.get.bind(world.config)
+    vi.spyOn(world.config, 'get').mockImplementation((key) => (key === KEY ? 3 : get(key)))
+    vi.spyOn(world.config.memory, 'hasLowered').mockReturnValue(true)
+    await expect(take(world, 'new', 1)).rejects.toThrow('raise ottla.memory.bytes')
+    expect(await idsIn(world)).toHaveLength(10)
   })
 
   it('an evicted id is as one that has expired, also for the next coordinator', async () => {
