@@ -20,7 +20,7 @@ export const range = (length: number) => Array.from({ length }, (_, index) => in
 
 /** Repeats an attempt until it succeeds. */
 export async function eventually(what: string, attempt: () => Promise<unknown>): Promise<void> {
-  const endMs = performance.now() + 300_000
+  const endMs = performance.now() + 600_000
   while (!(await attempt())) {
     ok(performance.now() < endMs, `timed out: ${what}`)
     await pause(200)

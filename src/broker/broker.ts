@@ -136,7 +136,11 @@ export class Broker {
     const { logs, heapUse } = this.#parts
     // Several limits together can fill a small heap before any of them is near.
     const heap = heapUse === undefined ? [] : [{ key: '--max-old-space-size', ...heapUse() }]
-    return [...limitUses(this.context, logs), ...heap]
+    const ofMemory = [...heap, ...this.context.config.memory.limits()]
+    // The heap may be both measured and estimated, and the fuller of the two counts.
+    ofMemory.sort((one, other) => one.used / one.max - other.used / other.max)
+    const byKey = new Map(ofMemory.map((use) => [use.key, use]))
+    return [...limitUses(this.context, logs), ...byKey.values()]
   }
 
   /** The backup of the cluster, or undefined without a bucket. */

@@ -33,7 +33,7 @@ export const PARTS_OF_SHARED = new Map<Accumulating, number>([
   ['ottla.offsets.memory.max.bytes', 0.5],
   ['share group states', 1],
 ])
-const SHARED = 0.36
+const SHARED = 0.34
 
 /** What a node takes over when another one fails, because it then coordinates more. */
 const COORDINATED: readonly string[] = [
@@ -49,14 +49,14 @@ type Share = readonly [key: BrokerKey, share: number, unitBytes: number]
 
 /** The shares of the working memory. A unit of some keys takes more than a byte, for its copies. */
 const OF_BROKER: readonly Share[] = [
-  ['queued.max.request.bytes', 0.1, 1.5],
+  ['queued.max.request.bytes', 0.08, 1.5],
   ['ottla.log.unwritten.max.bytes', 0.04, 1],
   ['replica.fetch.response.max.bytes', 0.03, 3],
-  ['log.cleaner.dedupe.buffer.size', 0.06, 1],
+  ['log.cleaner.dedupe.buffer.size', 0.12, 1],
   ['ottla.log.index.cache.bytes', 0.02, 1],
   ['ottla.remote.fetch.cache.bytes', 0.04, 1],
   ['ottla.mirror.fetch.max.bytes', 0.02, 1],
-  ['ottla.fetch.memory.max.bytes', 0.12, 1.5 * UNREAD_PER_FETCH_BYTE],
+  ['ottla.fetch.memory.max.bytes', 0.1, 1.5 * UNREAD_PER_FETCH_BYTE],
   ['ottla.group.memory.max.bytes', 0.03, UNIT_BYTES['ottla.group.memory.max.bytes']],
   ['ottla.producer.ids.max', 0.05, UNIT_BYTES['ottla.producer.ids.max']],
   ['ottla.transactional.ids.max', 0.02, UNIT_BYTES['ottla.transactional.ids.max']],

@@ -189,11 +189,11 @@ export class NodeMemory {
     return isHeap ? '--max-old-space-size' : MEMORY_KEY
   }
 
-  /** Returns the use of the bound by what accumulates. */
+  /** Returns the use of the bound, or of the heap if that is fuller, by what accumulates. */
   limits(): LimitUse[] {
     const used = Math.round(this.#sharedBytes)
     const max = Math.max(1, Math.round(used + this.roomBytes))
-    return max === Infinity ? [] : [{ key: MEMORY_KEY, used, max }]
+    return max === Infinity ? [] : [{ key: this.limitingKey, used, max }]
   }
 
   /** Returns a warning if the node holds more than its bound allows, as after that was lowered. */

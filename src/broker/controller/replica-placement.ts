@@ -294,7 +294,7 @@ export function checkRoom(
     if ((image.replicaCounts.get(brokerId) ?? 0) + added.get(brokerId)! <= max) continue
     throw new KafkaError(
       ErrorCode.INVALID_PARTITIONS,
-      `the memory of broker ${brokerId} holds ${max} partitions (${key}): delete unused topics or groups, or raise its ottla.memory.bytes`,
+      `the memory of broker ${brokerId} holds ${max} partitions (${key}): delete unused topics or groups, or raise its ottla.memory.bytes and its heap`,
     )
   }
   for (const [brokerId, count] of added) placed.set(brokerId, count)

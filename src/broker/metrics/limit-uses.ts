@@ -15,7 +15,6 @@ export function limitUses(broker: BrokerContext, logs: LogManager): LimitUse[] {
     broker.shareCoordinator.limit(),
     ...ofLogs(broker, logs),
     ...ofMetadata(broker),
-    ...broker.config.memory.limits(),
   ]
 }
 

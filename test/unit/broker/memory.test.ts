@@ -124,7 +124,7 @@ it('a batch that is larger than every budget gets in and out', async () => {
   const batch = batchOf(20 * MIB)
   expect(await node.produce('t', batch)).toBe(ErrorCode.NONE)
   const { responses } = await node.client.send('Fetch', 11, fetchOf('t'))
-  expect(responses[0].partitions[0].records?.length).toBe(batch.length)
+  expect(responses[0].partitions[0].records?.[0].length).toBe(batch.length)
 })
 
 it('a batch may decompress to what the memory allows, or to 16 times the limit of its topic', async () => {
@@ -142,7 +142,8 @@ it('readers that stall stay within the budget, and are closed once others wait',
   await node.create('t', 1)
   await node.produce('t', batchOf(1_000_000))
   const read = async () =>
-    (await node.client.send('Fetch', 11, fetchOf('t'))).responses[0].partitions[0].records!.length
+    (await node.client.send('Fetch', 11, fetchOf('t'))).responses[0].partitions[0].records![0]
+      .length
   for (const _ of range(20)) await read()
   const frame = requestFrame('Fetch', 11, 0, fetchOf('t'))
   for (const _ of range(30)) {

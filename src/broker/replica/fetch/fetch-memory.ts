@@ -23,6 +23,7 @@ export class FetchMemory {
    * whom a crowd that reads nothing must not stop. Waiting keeps the server from closing slow readers.
    */
   readonly #lines: readonly [Line, Line]
+  #isAdmitting = false
   #usedBytes = 0
   #unsentBytes = 0
 
@@ -47,7 +48,7 @@ export class FetchMemory {
 
   set unsentBytes(bytes: number) {
     this.#unsentBytes = bytes
-    this.#admit()
+    this.#admitLater()
   }
 
   /** True if fetches and unsent responses together have reached the memory limit. */
@@ -89,11 +90,18 @@ export class FetchMemory {
 
   release(bytes: number): void {
     this.#usedBytes -= bytes
-    // A response that has just been completed is counted as unsent a few microtasks later.
-    if (this.isAwaited) this.#clock.endOfTick(() => this.#admit())
+    this.#admitLater()
+  }
+
+  /** Waits for the end of the turn, by which completed responses are counted as unsent. */
+  #admitLater(): void {
+    if (this.#isAdmitting || !this.isAwaited) return
+    this.#isAdmitting = true
+    this.#clock.endOfTick(() => this.#admit())
   }
 
   #admit(): void {
+    this.#isAdmitting = false
     for (const line of this.#lines) {
       for (const admit of line.waiting) {
         if (!this.#hasRoom(line)) break

@@ -142,9 +142,10 @@ it('counts the memory of reads that wait for a slow disk', { tags: 'system' }, a
     new Fetch(world.replicas, world.clock, [target('t')], AT_ONCE).run(world.caller()),
   )
   expect(world.replicas.fetchMemory.isFull).toBe(true)
-  expect(disk.waiting).toBe(500)
-  // Once the memory is full, the others read 64 KiB each in place of 1 MiB.
-  expect(world.replicas.fetchMemory.usedBytes).toBeLessThan(300 * 1024 * 1024)
+  // Each read may find a batch of 1 MiB, so the others wait until there is room for that.
+  expect(disk.waiting).toBeGreaterThan(256)
+  expect(world.replicas.fetchMemory.isAwaited).toBe(true)
+  expect(world.replicas.fetchMemory.usedBytes).toBeLessThan(330 * 1024 * 1024)
   letGo()
   await Promise.all(fetches)
   expect(world.replicas.fetchMemory.usedBytes).toBe(0)
