@@ -127,10 +127,12 @@ storage:
   className: ''
 
 # One core does the work of a node. What it does not use of its memory serves as page cache.
+# A node sizes its budgets by the limit: docs/operating/deploying.md says what each size holds.
+# Without services, request and limit can be as low as 256Mi.
 resources:
   requests:
     cpu: 500m
-    memory: 1Gi
+    memory: 512Mi
   limits:
     memory: 2Gi
 

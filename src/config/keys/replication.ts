@@ -23,7 +23,7 @@ export const replicationKeys = {
     default: 256 * MIB,
     min: 0,
     odd: [0, MIB],
-    doc: 'Memory for the records of all fetch responses to clients, and for all responses that they have not read yet. Beyond that, fetches in progress return what they have read so far, and new ones at most 64 KiB.',
+    doc: 'Memory for the records of all fetch responses to clients, and for all responses that they have not read yet. Beyond that, fetches in progress return what they have read so far, and new ones at most 64 KiB or one batch. Well beyond it, they wait.',
   },
   'max.incremental.fetch.session.cache.slots': {
     type: 'int',

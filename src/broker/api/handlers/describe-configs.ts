@@ -83,7 +83,13 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (context, reque
   const wrongClocks = (request.includeDifferences && isAllowed && settingsWatch?.wrongClocks) || []
   const bound = request.includeMemoryOrigin && isAllowed ? context.broker.config.memory.bound : null
   const ofNodes = { differences, wrongClocks, unreachableNodes }
-  return { throttleTimeMs: 0, results, bucketFailure, memoryOrigin: bound?.origin ?? null, ...ofNodes }
+  return {
+    throttleTimeMs: 0,
+    results,
+    bucketFailure,
+    memoryOrigin: bound?.origin ?? null,
+    ...ofNodes,
+  }
 }
 
 /** Resolves to null if a broker's settings are unknown. The client then asks each node itself. */
