@@ -2,7 +2,6 @@ import { once } from '../base/once.ts'
 import type { CheckedConfig } from './consistency.ts'
 import { MIB } from './keys/row.ts'
 import { brokerKeyRows, isBrokerKey } from './keys.ts'
-import type { LimitUse } from './limit-use.ts'
 import {
   type Accumulating,
   AMPLE_BYTES,
@@ -190,7 +189,7 @@ export class NodeMemory {
   }
 
   /** Returns the use of the bound, or of the heap if that is fuller, by what accumulates. */
-  limits(): LimitUse[] {
+  limits(): { key: string; used: number; max: number }[] {
     const used = Math.round(this.#sharedBytes)
     const max = Math.max(1, Math.round(used + this.roomBytes))
     return max === Infinity ? [] : [{ key: this.limitingKey, used, max }]

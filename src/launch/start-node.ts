@@ -88,8 +88,7 @@ export interface StartedNode {
 export async function startNode(plan: NodePlan, host: NodeHost): Promise<StartedNode> {
   const { env, readiness, machineClock: connectionClock } = host
   let { settings } = plan
-  const configOf = (given: readonly Setting[]) => configOnMachine(given, plan.nodeCount)
-  let config = configOf(settings)
+  let config = configOnMachine(settings, plan.nodeCount)
   const init = hasRole(config, 'broker') ? host.init : undefined
   if (init !== host.init)
     env.logger.warn({}, 'only brokers load an init file, and this node is none')
@@ -99,12 +98,7 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
   let services: RunningServices | undefined
   let broker: Broker | undefined
   const stopping = new StopProgress(connectionClock, env.logger)
-  const watching = watchLimits(
-    connectionClock,
-    env.logger,
-    () => broker?.limits() ?? [],
-    () => config.memory.whyOverfull(),
-  )
+  const watching = watchLimitsOf(host, () => broker)
   const runBroker = async (disk: Disk) => {
     const options = { env: { ...env, disk }, config, apis, onStopStep: stopping.step }
     broker = await keptAlive(startBroker(plan, host, options))
@@ -128,7 +122,7 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
     if (init !== undefined) readiness.starting('checking its init file')
     await init?.check()
     const found = await host.findCluster(env, readiness)
-    if (found !== undefined) [settings, config] = [found, configOf(found)]
+    if (found) [settings, config] = [found, configOnMachine(found, plan.nodeCount)]
     reportNotices(config, host)
     readiness.starting('opening its logs')
     await declare(plan, { ...host, init }, await runBroker(env.disk))
@@ -150,7 +144,7 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
     settings = [...settings, ...bound]
     const replaceDisk = async (disk: Disk) => {
       await current().stop('alone')
-      config = configOf(settings)
+      config = configOnMachine(settings, plan.nodeCount)
       await runBroker(disk).then(serve)
     }
     const haveServicesHadClient = async () => supervisor?.hasHadClient() ?? false
@@ -159,6 +153,11 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
     await stop()
     throw error
   }
+}
+
+function watchLimitsOf({ machineClock, env }: NodeHost, broker: () => Broker | undefined) {
+  const whyOverfull = () => broker()?.context.config.memory.whyOverfull()
+  return watchLimits(machineClock, env.logger, () => broker()?.limits() ?? [], whyOverfull)
 }
 
 async function startBroker(

@@ -63,7 +63,8 @@ const REMAINING: Record<string, Record<string, string>> = {
   },
   'Background work makes them only when a thread has just had an answer from the disk.': {
     'log/cleaner/log-cleaner.ts': 'readSync',
-    'log/directories/ballast.ts': 'close open sizeBytes truncate',
+    'log/directories/ballast.ts': 'close list open sizeBytes truncate',
+    'log/directories/failing-writes.ts': 'close open',
     'log/keys/run-store.ts': 'close open rename truncate',
     'log/segments/log-files.ts': 'close open rename',
     'log/segments/log-folder.ts': 'close open readWhole sizeBytes truncate writeSync',
@@ -73,7 +74,9 @@ const REMAINING: Record<string, Record<string, string>> = {
     'log/producers/producer-recovery.ts': 'readWhole',
     'log/producers/snapshot-files.ts': 'readWhole',
   },
-  'They pass on the calls above.': { 'log/directories/ballast-disk.ts': 'open rename writeSync' },
+  'They pass on the calls above.': {
+    'log/directories/ballast-disk.ts': 'makeDirectory open rename writeSync',
+  },
   'They run on the thread of the cleaner, where there is one.': {
     'log/cleaner/cleaned-segment.ts': 'close open truncate',
     'log/cleaner/cleaning-job.ts': 'close open',
