@@ -99,8 +99,8 @@ export class NodeMemory {
 
   /** Reports whether the bound, and not a user, has made the key lower than its row says. */
   hasLowered(key: Accumulating): boolean {
-    const isFree = isBrokerKey(key) && !this.#config.isSet(key)
-    return isFree && this.defaultOf(key, brokerKeyRows.get(key)?.default) !== undefined
+    const isLower = this.defaultOf(key, brokerKeyRows.get(key)?.default) !== undefined
+    return isLower && isBrokerKey(key) && !this.#config.isSet(key)
   }
 
   /** The limit on the responses that clients have not read, which include those to fetches. */

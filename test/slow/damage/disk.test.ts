@@ -200,6 +200,8 @@ const PASSING = {
   '*.cleaned': 'is removed by the next start',
   '*.part.tmp': 'is removed by the next start; test/unit/broker/log/healing-crash.test.ts',
   '.ottla-ballast': 'is never read',
+  '.ottla-ballast-N': 'is empty',
+  '.ottla-probe': 'is never read',
   '.ottla-lost': 'is empty; test/unit/broker/log/damaged-wal.test.ts',
   '*.wal.damaged-N': 'is never read',
   '*.wal.cut-N': 'is never read',

@@ -50,21 +50,21 @@ export class FailingWrites {
   }
 
   /** Updates `lasting`. It tries a write of its own, since a full directory gets no others. */
-  async review(): Promise<void> {
+  async review(freeBytes: number): Promise<void> {
     const noSpace = this.#noSpace
     if (noSpace === undefined) return
     const nowMs = this.#env.clock.monotonicMs()
     const isRecent = () => this.#env.clock.monotonicMs() - noSpace.lastMs < RECENT_MS
-    if (!isRecent() && (await this.#canWrite())) this.forget()
+    if (!isRecent() && (await this.#canWrite(Math.min(PROBE_BYTES, freeBytes / 4)))) this.forget()
     else if (nowMs - noSpace.sinceMs >= LASTING_MS) this.lasting = noSpace.error
   }
 
-  async #canWrite(): Promise<boolean> {
+  async #canWrite(sizeBytes: number): Promise<boolean> {
     const { disk, random } = this.#env
     try {
       const file = disk.open(this.#path, 'create')
       // Zeros would take no space on a file system that compresses.
-      await file.write([random.bytes(PROBE_BYTES)], 0).finally(() => file.close())
+      await file.write([random.bytes(Math.ceil(sizeBytes))], 0).finally(() => file.close())
       return true
     } catch (error) {
       if (!lacksSpace(error)) throw error

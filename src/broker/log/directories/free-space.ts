@@ -88,9 +88,11 @@ export class FreeSpace {
       const space = this.#env.disk.space(this.#path)
       // A disk in memory is not awaited, so that no batch gets past its limit.
       const measured = space instanceof Promise ? await space : space
-      const isExplained = measured.freeBytes < reserveBytesOf(this.#config, measured.totalBytes)
+      // Failures say nothing new while the volume is short, or was at the last check.
+      const freeBytes = Math.min(measured.freeBytes, this.measured?.freeBytes ?? Infinity)
+      const isExplained = freeBytes < reserveBytesOf(this.#config, measured.totalBytes)
       if (isExplained || this.#config.get('ottla.storage') === 'memory') this.failures.forget()
-      else if (this.failures.lackSpace) await this.failures.review()
+      else if (this.failures.lackSpace) await this.failures.review(measured.freeBytes)
       this.#update(measured)
     } catch (error) {
       this.measured = undefined

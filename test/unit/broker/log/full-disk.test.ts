@@ -170,7 +170,7 @@ describe('a disk with free bytes', () => {
   })
 
   it('is not full because of one failed write', async () => {
-    const disk = diskOf(100 * GIB)
+    const disk = diskOf()
     const { logs, log, pass } = await open(disk)
     disk.inject({ operation: 'write', code: 'ENOSPC', path: /\.log$/, times: 1 })
     append(log, 'a')
