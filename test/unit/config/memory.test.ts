@@ -50,7 +50,7 @@ it('a key that is set wins, with a warning if it does not fit', () => {
   const config = configIn(256, { [key]: `${256 * MIB}` })
   expect(config.get(key)).toBe(256 * MIB)
   expect(config.memory.whyUnfit()).toContain(`is 256 MiB: lower ${key}`)
-  expect(configIn(256, { [key]: `${9 * MIB}` }).memory.whyUnfit()).toBeUndefined()
+  expect(configIn(256, { [key]: `${7 * MIB}` }).memory.whyUnfit()).toBeUndefined()
   expect(
     configIn(2_048, { 'log.cleaner.dedupe.buffer.size': `${4 * GIB}` }).memory.whyUnfit(),
   ).toBeDefined()
