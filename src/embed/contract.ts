@@ -229,6 +229,10 @@ export interface TestIsolation {
    * fetches each partition, and all groups that subscribe to the topic know where they start.
    */
   waitForConsumer(topic: string, options?: WaitForConsumerOptions): Promise<void>
+}
+
+/** What every broker and cluster offers for tests that expect no record. */
+export interface IdleWait {
   /**
    * Resolves when the application has finished, so that a test can expect no record. All consumers
    * have then fetched their records, all groups have committed them, and no transaction is open.
@@ -266,7 +270,7 @@ export interface Reports {
 }
 
 /** A broker in this process. */
-export interface EmbeddedBroker extends EmbeddedKafka, Reports, TestIsolation {
+export interface EmbeddedBroker extends EmbeddedKafka, Reports, TestIsolation, IdleWait {
   readonly host: string
   readonly port: number
   /**
@@ -780,7 +784,7 @@ export interface BrokerEvents {
 }
 
 /** A cluster in this process. Each node is both broker and controller. */
-export interface EmbeddedCluster extends EmbeddedKafka, Reports, TestIsolation {
+export interface EmbeddedCluster extends EmbeddedKafka, Reports, TestIsolation, IdleWait {
   /** The nodes, indexed by node id. */
   readonly nodes: readonly EmbeddedNode[]
   /**
@@ -855,7 +859,7 @@ export type BrokerControls = Pick<
 
 /**
  * A broker or a cluster in another process. What is synchronous in `startBroker`, such as
- * `faults.add`, is synchronous here too. `connectBroker` adds `TestIsolation` to it.
+ * `faults.add`, is synchronous here too. `connectBroker` adds `TestIsolation` and `IdleWait`.
  */
 export interface RemoteBroker extends BrokerControls, AsyncDisposable {
   readonly adminUrl: string

@@ -3,6 +3,7 @@ import { BYTES, COUNT, FLAG, listOf, objectOf, required, TEXT } from './checked-
 import { RunningCluster } from './cluster/running-cluster.ts'
 import type {
   ConnectBrokerOptions,
+  IdleWait,
   RemoteBroker,
   StartBroker,
   StartBrokerOptions,
@@ -80,7 +81,7 @@ export const startCluster: StartCluster = async (...given) => {
  */
 export const connectBroker: (
   options?: ConnectBrokerOptions,
-) => Promise<RemoteBroker & TestIsolation> = async (...given) => {
+) => Promise<RemoteBroker & TestIsolation & IdleWait> = async (...given) => {
   const [options = {}] = checkedArguments('connectBroker', { options: OF_CONNECTION }, given)
   return (await import('./remote/connect-broker.ts')).connectTo(options)
 }

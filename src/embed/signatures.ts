@@ -111,7 +111,7 @@ export const PRODUCE: OptionKinds<Api.ProduceOptions> = {
 const GET: OptionKinds<Api.GetOptions> = { asOf: TIME, keySchema: SCHEMA }
 const KEY = required({ is: 'a key', accepts: (value) => value !== undefined && value !== null })
 
-export const CONTROLS: Signatures<Api.BrokerControls & Api.TestIsolation> = {
+export const CONTROLS: Signatures<Api.BrokerControls & Api.TestIsolation & Api.IdleWait> = {
   createTopics: { takes: { topics: required(TOPICS) } },
   reset: { takes: { options: objectOf(RESET) }, mayBeHook: true },
   clearRecords: { takes: { options: objectOf(CLEAR) }, mayBeHook: true },
@@ -146,7 +146,7 @@ export const CONTROLS: Signatures<Api.BrokerControls & Api.TestIsolation> = {
   caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
 }
 
-const KAFKA: Signatures<Api.EmbeddedKafka & Api.Reports & Api.TestIsolation> = {
+const KAFKA: Signatures<Api.EmbeddedKafka & Api.Reports & Api.TestIsolation & Api.IdleWait> = {
   ...CONTROLS,
   findings: NOTHING,
   neededAcls: NOTHING_SYNC,

@@ -15,7 +15,7 @@ import { AdminClient } from './admin-client.ts'
 import type { Features } from './calls.ts'
 import { OwnWorker } from './own-worker.ts'
 
-type Connected = Api.RemoteBroker & Api.TestIsolation
+type Connected = Api.RemoteBroker & Api.TestIsolation & Api.IdleWait
 
 const NO_URL =
   'connectBroker: OTTLA_ADMIN_URL is not set. Run the tests under `ottla run --admin-port 0`, use the global setup ottla/vitest-setup or ottla/jest, or pass { adminUrl }.'

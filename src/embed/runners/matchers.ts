@@ -1,7 +1,7 @@
 import type {
   BrokerControls,
+  IdleWait,
   StoredRecord,
-  TestIsolation,
   WaitForIdleOptions,
   WaitForRecordsOptions,
   WaitOptions,
@@ -86,7 +86,7 @@ const CATCHING_UP = { groupId: NAME, options: objectOf(CAUGHT_UP) }
 type Implementations = {
   [Name in keyof BrokerMatchers]: (
     this: MatcherContext,
-    broker: BrokerControls & TestIsolation,
+    broker: BrokerControls & IdleWait,
     ...parameters: Parameters<BrokerMatchers[Name]>
   ) => Promise<Verdict>
 }
@@ -202,7 +202,7 @@ function optionsIn<Given extends object, Kinds extends object>(given: Given, kin
 
 /** A test may hold a transaction open, to show that nobody gets its records. That only warns. */
 async function awaitIdle(
-  broker: TestIsolation,
+  broker: IdleWait,
   options: WaitForIdleOptions,
   isFound: () => Promise<boolean>,
 ) {

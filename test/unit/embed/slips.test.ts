@@ -102,10 +102,11 @@ const API = {
     () => broker,
     {
       clearRecords: [CLEAR],
-      waitForIdle: [IDLE],
+
       waitForConsumer: ['orders', { partition: 0, ...WAIT }],
     },
   ],
+  IdleWait: [() => broker, { waitForIdle: [IDLE] }],
   Reports: [() => broker, { findings: [], neededAcls: [], chaos: [], explain: [] }],
   EmbeddedBroker: [() => broker, { snapshot: [], restore: () => [snapshot] }],
   EmbeddedCluster: [
