@@ -127,11 +127,14 @@ const SCENES: Readonly<Record<string, Scene>> = {
       kinds: 'SELECT k, MAX(id) AS id, COUNT(DISTINCT MOD(id, 1)) AS n FROM views GROUP BY k',
     },
     async play({ send, rowsWith }) {
-      await send('buys', [1])
+      await send('buys', [0])
       await send('views', [1])
       // The key is busy while the jobs start, and then for twice the time to live.
       const begun = ['pairs', 'outer', 'throttle', 'kinds'].map((query) => rowsWith(query, 1))
-      const aged = Promise.all(begun).then(() => sleep(2 * TTL_MS, true))
+      // An engine that starts can pause for longer than that, which would end the outer row.
+      const aged = Promise.all(begun)
+        .then(() => send('buys', [1]))
+        .then(() => sleep(2 * TTL_MS, true))
       while (!(await Promise.race([aged, sleep(250, false)]))) await send('views', [2])
       await send('buys', [2])
       await send('views', [3])
@@ -142,7 +145,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
       deepEqual(await has('pairs', 3, ...pairs), both(false, false))
       deepEqual(await has('outer', 3, ...pairs), both(false, true))
       deepEqual(await has('throttle', 2, '"id":1'), both(true))
-      deepEqual(await has('kinds', 3, '"id":3,"n":1'), both(false))
+      deepEqual(await has('kinds', 3, '"id":3,"n":1}'), both(false))
     },
   },
 }

@@ -191,6 +191,8 @@ const ACL = {
 const CONFIG = { config: JSON.stringify(sink('$topic')) }
 const webhook = (name: string) => ({ name, topic: '$topic', url: '$receiver' })
 const ofConsole = new HttpDoor('the console')
+const EDITED = script(`${PRIVATE}-console`, `${PRIVATE}-console-out`)
+const ofEdited = new HttpDoor('the SQL service', { queries: 'edited' })
 
 /** It lists the queries and connectors that the doors before it have left. */
 export const webConsole: Door = {
@@ -200,6 +202,8 @@ export const webConsole: Door = {
     await served(ofRegistry.send(visit, 'POST /subjects/$id/versions', SCHEMA))
     const input = visit.topic.startsWith('_') ? `${PRIVATE}-console` : visit.topic
     await served(ofConnect.send(visit, 'POST /connectors', stopped('$id', input)))
+    await served(ofEdited.send(visit, 'PUT /queries/:name', EDITED))
+    await served(ofEdited.send(visit, 'POST /queries/:name/stop'))
     visit.values['receiver'] = `${portOf(visit.node, 'the metrics port').url}/livez`
     await served(ofConsole.send(visit, 'POST /api/webhooks', webhook('$id')))
   },
@@ -221,12 +225,7 @@ export const webConsole: Door = {
     ['GET /api/topics', 'list'],
     ['GET /api/groups', 'list'],
     ['GET /api/queries', 'list'],
-    [
-      'POST /api/queries/:name',
-      'cluster',
-      script(`${PRIVATE}-sql`, `${PRIVATE}-sql-out`),
-      { at: `/api/queries/${PRIVATE}-sql-admin` },
-    ],
+    ['POST /api/queries/:name', 'cluster', EDITED, { at: '/api/queries/edited' }],
     ['GET /api/connectors', 'list'],
     ['GET /api/schemas', 'schemas'],
     ['GET /api/schemas/:name', 'schemas'],
