@@ -111,7 +111,7 @@ export class ClockComparison {
     const isNews = summary(wrongClocks) !== summary(this.wrongClocks)
     this.wrongClocks = wrongClocks
     if (!isNews) return
-    if (wrongClocks.length === 0) logger.info({}, 'the clocks of the nodes agree again')
+    if (wrongClocks.length === 0) logger.info({}, 'the clocks of the nodes that answer agree again')
     for (const { nodeId, aheadMs } of wrongClocks) {
       logger.warn(
         { nodeId, aheadSeconds: Math.round(aheadMs / 1_000) },

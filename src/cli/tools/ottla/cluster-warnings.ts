@@ -58,9 +58,11 @@ function settingsOutput(differences: readonly Difference[]): Output {
 function clocksOutput({ wrongClocks }: NodeDifferences): Output {
   if (wrongClocks.length === 0) return NOTHING
   const lines = wrongClocks.map(({ nodeId, aheadMs }) => {
-    const minutes = countWithNoun(Math.round(Math.abs(aheadMs) / 60_000), 'minute')
+    const minutes = Math.round(Math.abs(aheadMs) / 60_000)
+    const time =
+      minutes > 180 ? `${Math.round(minutes / 60)} hours` : countWithNoun(minutes, 'minute')
     const how = aheadMs > 0 ? 'ahead, so it deletes nothing by age' : 'behind'
-    return `  node ${nodeId} is ${minutes} ${how}\n`
+    return `  node ${nodeId} is ${time} ${how}\n`
   })
   const title = 'The clocks of the nodes differ. Check NTP:'
   return { json: wrongClocks, text: (style) => `${style.bold(title)}\n${lines.join('')}` }
