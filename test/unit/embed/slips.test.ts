@@ -102,7 +102,6 @@ const API = {
     () => broker,
     {
       clearRecords: [CLEAR],
-
       waitForConsumer: ['orders', { partition: 0, ...WAIT }],
     },
   ],
