@@ -13,6 +13,8 @@ interface Partition {
 
 /** How far a table has come, for the records that are joined with it FOR SYSTEM_TIME AS OF. */
 export class TableWatermark {
+  /** Whether a version has come after records of its time were joined, since the table was idle. */
+  wasBehind = false
   readonly #delayMs: number
   readonly #idleMs: number
   readonly #maxAheadMs: number
@@ -21,6 +23,8 @@ export class TableWatermark {
   #ofAll = NO_WATERMARK
   #ofActive = NO_WATERMARK
   #readAtMs = 0
+  /** The latest time that only the idleness of a partition has let pass. */
+  #passedTo = NO_WATERMARK
 
   constructor({ watermark, idleMs }: TopicTable, maxAheadMs: number) {
     this.#delayMs = watermark?.delayMs ?? 0
@@ -35,7 +39,9 @@ export class TableWatermark {
   hasReached(time: number, timestampMs: number): boolean {
     if (!(time > this.#ofAll)) return true
     const isNew = Math.abs(this.#readAtMs - timestampMs) < Math.min(this.#idleMs, IDLE_MS)
-    return time <= this.#ofActive && !isNew
+    if (time > this.#ofActive || isNew) return false
+    this.#passedTo = Math.max(this.#passedTo, time)
+    return true
   }
 
   /** A time that is far behind sets its partition back, so that a fast clock ends no wait. */
@@ -43,6 +49,7 @@ export class TableWatermark {
     for (let index = 0; index < count; index++) {
       if (!(weights[index]! > 0) || problems.has(index)) continue
       const [partition, time] = [this.#partition(partitions[index]!), times[index]!]
+      this.wasBehind ||= time > partition.time && time <= this.#passedTo
       if (time > partition.time || time < partition.time - this.#delayMs - this.#maxAheadMs)
         partition.time = time
     }

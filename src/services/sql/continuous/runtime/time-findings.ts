@@ -40,11 +40,18 @@ export function timeFindings(flow: Dataflow, clock: Pick<Clock, 'monotonicMs'>):
     )
   return [
     ...(holder?.isLong ? [silent(partitionKey(holder.place))] : []),
+    ...flow.tables.flatMap(({ table, watermark }) => (watermark?.wasBehind ? behind(table) : [])),
     ...flow.streams.flatMap((stream) => [
       ...lossesOf(stream),
       ...stream.partitions.flatMap((each) => waitOf(each, flow, clock.monotonicMs())).slice(0, 1),
     ]),
   ]
+}
+
+function behind({ topic: subject }: { readonly topic: string }): Finding {
+  const text = `the table in ${subject} was taken for idle, but was behind. Records may have been joined with its older versions`
+  const choice = "A longer 'scan.watermark.idle-timeout' of the table makes later records wait."
+  return { kind: 'wrong-values', subject, text, choices: [choice] }
 }
 
 function lossesOf({ table: { topic: subject }, isStuck, lateShare }: Stream): Finding[] {

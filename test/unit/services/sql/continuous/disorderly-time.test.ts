@@ -72,6 +72,22 @@ it('a seldom written table holds no join, and may yet be just behind', async () 
   expect(await valuesIn(client)).toEqual(['usd 110', 'usd 120'])
 })
 
+it('a table that was taken for idle alerts only if it was behind', async () => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  await send(client, 'rates', [rate('usd', 110, 10)])
+  await send(client, 't', [order('usd', 30)])
+  const run = started(client, joining('10 ms'))
+  await run.until(({ written }) => written === 1)
+  await send(client, 'rates', [rate('usd', 110, 10), rate('usd', 120, 40)])
+  await send(client, 't', [order('usd', 60)])
+  expect(alerts(await run.until(({ written }) => written === 2))).toEqual([])
+  await send(client, 'rates', [rate('usd', 130, 50)])
+  await send(client, 't', [order('usd', 61)])
+  expect(alerts(await run.until(({ written }) => written === 3))).toMatchObject([
+    { kind: 'wrong-values', subject: 'rates' },
+  ])
+})
+
 it('records that wait slow their stream at a limit, and all are joined', async () => {
   const client = await clusterWith({ t: 1, rates: 1 })
   const orders = Array.from({ length: 6_000 }, (_, n) => ({
