@@ -39,12 +39,14 @@ export async function complaintAbout(
   options: string,
 ): Promise<string | undefined> {
   // Node itself opens the file of this option, wherever the option stands.
-  const given = options.replace('--env-file X', `--env-file ${devNull}`)
+  const given = options
+    .replace('--env-file X', `--env-file ${devNull}`)
+    .replace('--search X', '--search qqq')
   const argv = `${command} ${given} ${UNKNOWN}`.split(/ +/)
   const program = command === 'run' ? ['--', 'true'] : []
   const { stderr } = await new OttlaProcess([...argv, ...program], '.', {}, main).end()
   // `help` searches for the words behind its option.
-  const expected = command === 'help' ? `has "X ${UNKNOWN}"` : `unknown option ${UNKNOWN}`
+  const expected = command === 'help' ? `has "qqq ${UNKNOWN}"` : `unknown option ${UNKNOWN}`
   return stderr.includes(expected) ? undefined : stderr
 }
 
