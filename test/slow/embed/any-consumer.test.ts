@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
-import { billing, clientOf, PATIENT, started } from '../../unit/embed/billing.ts'
+import { billing, clientOf, PATIENT, repeatedDuring, started } from '../../unit/embed/billing.ts'
 import { Consumer } from '../../unit/embed/check/scene.ts'
 
 const BRIEFLY = { timeoutMs: 300 }
@@ -108,8 +108,12 @@ describe('clearRecords', () => {
     for (const topic of ['orders', 'mails']) await broker.produce(topic, ['tea'])
     await (await Consumer.of(broker)).fetch(0)
     const producer = await connected(clientOf(broker).producer({ transactionalId: 'bank' }))
-    await (await producer.transaction()).send({ topic: 'invoices', messages: [{ value: '' }] })
-    await broker.clearRecords({ topics: ['mails'], quietMs: 60_000, ...PATIENT })
+    const transaction = await producer.transaction()
+    const write = () => transaction.send({ topic: 'invoices', messages: [{ value: '' }] })
+    await repeatedDuring(
+      broker.clearRecords({ topics: ['mails'], quietMs: 1_000, ...PATIENT }),
+      write,
+    )
     expect([await broker.records('mails'), await broker.records('orders')]).toMatchObject([
       [],
       [{}],

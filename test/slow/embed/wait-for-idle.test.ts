@@ -5,7 +5,14 @@ import { matchers } from '../../../src/embed/runners/matchers.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { connected } from '../../connected.ts'
 import { ShareConsumer } from '../../share-consumer.ts'
-import { billing, clientOf, PATIENT, started, warnings } from '../../unit/embed/billing.ts'
+import {
+  billing,
+  clientOf,
+  PATIENT,
+  repeatedDuring,
+  started,
+  warnings,
+} from '../../unit/embed/billing.ts'
 
 expect.extend(matchers)
 const topics = ['orders', 'invoices']
@@ -102,9 +109,12 @@ describe('waitForIdle', () => {
     const broker = await started({ topics })
     const producer = await connected(clientOf(broker).producer())
     const waiting = broker.waitForIdle({ quietMs: 3_000, timeoutMs: 0 }).catch(String)
-    await producer.send({ topic: 'invoices', messages: [{ value: 'late' }] })
-    await broker.produce('orders', ['tea'])
-    expect(await waiting).toMatch(/kafkajs still writes to invoices.*\nthe test still writes/)
+    const failure = await repeatedDuring(waiting, async () => {
+      await producer.send({ topic: 'invoices', messages: [{ value: 'late' }] })
+      await broker.produce('orders', ['tea'])
+    })
+    expect(failure).toContain('kafkajs still writes to invoices')
+    expect(failure).toContain('the test still writes to orders')
   })
 
   it('warns once if nobody has got what the test has written', async () => {

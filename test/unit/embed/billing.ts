@@ -18,6 +18,19 @@ export function warnings() {
   return () => warned.mock.calls.filter(([, name]) => name === 'OttlaWarning').join()
 }
 
+/** Takes a step again and again until `waiting` has settled, and resolves as that does. */
+export async function repeatedDuring<Result>(
+  waiting: Promise<Result>,
+  step: () => Promise<unknown>,
+) {
+  let isOver = false
+  void Promise.allSettled([waiting]).then(() => {
+    isOver = true
+  })
+  while (!isOver) await step()
+  return waiting
+}
+
 export function clientOf({ brokers }, options = {}) {
   return new Kafka({ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 30_000, ...options })
 }
