@@ -184,7 +184,10 @@ test('the checks detect a move to fewer replicas that does not wait', async () =
 test('the checks detect a damaged replica that discards its log to fetch it again', async () => {
   const spy = vi.spyOn(FollowerHealing.prototype, 'heal')
   spy.mockImplementation(async ({ partition: { isElectable, truncation, log } }) => {
-    if (!isElectable) await Promise.allSettled([truncation.restartAt(log.logStartOffset)])
+    if (isElectable) return
+    await Promise.allSettled([
+      truncation.follow({ type: 'goes on at', offset: log.logStartOffset }),
+    ])
   })
   onTestFinished(() => spy.mockRestore())
   expect(await earlyLossIn({ damage: true })).toMatch(/cut its log/)
@@ -192,7 +195,7 @@ test('the checks detect a damaged replica that discards its log to fetch it agai
 
 test('the checks detect a leader that trusts its log after a blackout', async () => {
   vi.spyOn(LogComparison.prototype, 'report').mockReturnValue(false)
-  vi.spyOn(LogComparison.prototype, 'next').mockReturnValue({ type: 'serve' })
+  vi.spyOn(LogComparison.prototype, 'next').mockReturnValue({ type: 'serve', startLater: [] })
   onTestFinished(() => void vi.restoreAllMocks())
   const options = { cast: light, tiered: false, blackouts: true, durationMs: 1_300 }
   let [seed, broken] = [0, '']
