@@ -240,6 +240,7 @@ export interface IdleWait {
    * earliest. It fails, and names the group, if a consumer has gone without finishing a record.
    *
    * ```js
+   * await broker.createTopics(['orders'])
    * await broker.waitForIdle({ quietMs: 500 })
    * assert.deepEqual(await broker.records('orders'), [])
    * ```

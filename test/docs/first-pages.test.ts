@@ -116,6 +116,10 @@ describe('docs/troubleshooting.md', { timeout }, () => {
   const WITH_USER = 'ottla run --user ada:secret -- ottla topic list'
   const UNUSED = 'ottla run -- false'
   const PRODUCE = 'ottla produce orders --value tea'
+  const WITH_TOKENS =
+    '--set listeners=SASL_PLAINTEXT://127.0.0.1:0 --set sasl.enabled.mechanisms=OAUTHBEARER --set ottla.sasl.oauthbearer.unsecured=true'
+  const BY_TOKEN =
+    '-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=OAUTHBEARER -X sasl.oauthbearer.token.endpoint.url=file:$PWD/token'
   const BACKLOG =
     '-c ottla.backlog.groups=g -c ottla.backlog.max.bytes=0 -c ottla.backlog.policy=refuse'
 
@@ -131,6 +135,7 @@ describe('docs/troubleshooting.md', { timeout }, () => {
   it('is headed by the messages that these mistakes cause', async () => {
     const network = new NodeNetwork({ logger: quietLogger })
     const [taken, open, closed] = await reservedPorts(network, '127.0.0.1', 3)
+    project.write('token', 'a.b.c')
     const mistakes = [
       `ottla run --port ${taken} -- ottla serve --memory --port ${taken}`,
       'ottla run --data-dir taken -- ottla serve --port 0 --data-dir taken',
@@ -140,6 +145,7 @@ describe('docs/troubleshooting.md', { timeout }, () => {
       `ottla run --port ${open} --set advertised.listeners=PLAINTEXT://127.0.0.1:${closed} -- ${PRODUCE} --brokers 127.0.0.1:${open}`,
       WITH_USER,
       `${WITH_USER} -X security.protocol=SASL_PLAINTEXT -X sasl.username=ada -X sasl.password=x`,
+      `ottla run ${WITH_TOKENS} -- ottla topic list ${BY_TOKEN}`,
       'ottla run --tls -- ottla topic list',
       'ottla run --tls -- ottla topic list -X security.protocol=SSL',
       'ottla run -- ottla topic create orders --replication-factor 3',
@@ -147,6 +153,7 @@ describe('docs/troubleshooting.md', { timeout }, () => {
       `ottla run --set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer -- ${PRODUCE}`,
       `ottla run --set message.max.bytes=100 -- ${PRODUCE}${'a'.repeat(100)}`,
       `ottla run --data-dir full --set ottla.log.reserve.bytes=${2 ** 50} -- ${PRODUCE}`,
+      `ottla run --set ottla.memory.bytes=${2 ** 27} -- ottla topic create orders --partitions 5000`,
       `ottla run -- sh -c 'ottla topic create orders ${BACKLOG} && ${PRODUCE} && ${PRODUCE} -X default.api.timeout.ms=1000'`,
       'ottla run -- ottla sql "select 1"',
       'ottla run -- ottla subscription list',

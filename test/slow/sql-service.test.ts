@@ -295,7 +295,8 @@ describe('the SQL service of a broker with users', () => {
     await deleteTopics(admin, ['typed'])
     await createTopic(admin, { name: 'typed' })
     const message = expect.stringMatching(/created again.*A reset forgets all totals/)
-    const notices = [{ remedy: [], choices: RESET_CHOICES }]
+    const choices = [...RESET_CHOICES, expect.stringContaining('ottla query replace typed')]
+    const notices = [{ remedy: [], choices }]
     await expect.poll(described).toMatchObject({ lastError: { message }, notices })
     await as('ann').call('DELETE', '/queries/typed')
   })

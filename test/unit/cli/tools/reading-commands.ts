@@ -139,7 +139,7 @@ export const NOT_READS = [
     device: 'adopt call create delete send set',
     group: 'delete',
     mirror: 'accept create delete stop',
-    query: 'accept adopt create delete start stop worker',
+    query: 'accept adopt create delete replace start stop worker',
     quota: 'set unset',
     schema: 'delete register',
     subscription: 'adopt create delete pause redrive resume',
