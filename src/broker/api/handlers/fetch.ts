@@ -16,7 +16,7 @@ import { departsFor } from '../departs-for.ts'
 import { LeaderHints } from '../leader-hints.ts'
 import { errorIfMissing } from '../missing-partitions.ts'
 import { fetchRefusal } from '../release-refusals.ts'
-import { spacedIfFailing } from '../repeated-fetch-errors.ts'
+import { knowsOfDamage, spacedIfFailing } from '../repeated-fetch-errors.ts'
 import {
   CLOSE_CONNECTION,
   type Handler,
@@ -104,6 +104,7 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     // A fetch that may read none of its partitions is answered at once.
     session: refusals.length === fetchContext.session?.size ? undefined : fetchContext.session,
     isKnownReader: context.caller.fetchCount > FETCHES_OF_KNOWN_READER,
+    knowsOfDamage: knowsOfDamage(context),
     sendsFiles: context.caller.sendsFiles,
     cutsLastBatch: follower === undefined && !departsFor(context, 'whole batches'),
     messages: context.apiVersion < FIRST_VERSION_WITH_BATCHES ? messagesFor(context) : undefined,

@@ -29,6 +29,11 @@ export interface SessionFetch {
 export interface FetchOptions {
   /** True if the connection has taken many responses, which one that never reads cannot. */
   readonly isKnownReader?: boolean
+  /**
+   * True if the consumer has been told of a damaged batch, so that another such error does not end
+   * the wait. On Kafka it would have the batch, and Java's consumer would not ask again.
+   */
+  readonly knowsOfDamage?: boolean
   readonly maxWaitMs: number
   readonly minBytes: number
   readonly maxBytes: number

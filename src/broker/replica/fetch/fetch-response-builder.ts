@@ -325,7 +325,7 @@ export class FetchResponseBuilder {
       Pick<PartitionFetched, 'logStartOffset' | 'sharedEndOffset' | 'copyReason' | 'deletion'>
     >,
   ): void {
-    this.#urgent = true
+    this.#urgent ||= errorCode !== ErrorCode.CORRUPT_MESSAGE || !this.options.knowsOfDamage
     const response = this.#partitionResponse(target, undefined, undefined)
     this.#fetched.push({ ...response, errorCode, ...details })
   }

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode, type FetchRequestDraft, type FetchRequestPartitionDraft } from '#protocol'
 import { fetch } from '../../../../src/broker/api/handlers/fetch.ts'
+import { spacedIfFailing } from '../../../../src/broker/api/repeated-fetch-errors.ts'
 import { OWN_CLIENT_ID } from '../../../../src/broker/api/services-of-nodes.ts'
+import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { turns } from '../../manual-clock.ts'
 import { watch } from '../../watch.ts'
 import { batchOf, topicIdOf, World } from '../replica/world.ts'
@@ -94,5 +96,67 @@ describe('a client that asks again at once', () => {
     ['it allows no wait', { topics: [outOfRange], maxWaitMs: 0 }],
   ])('is not delayed if %s', async (_, draft) => {
     expect(await responsesIn(0, draft, 10)).toBe(10)
+  })
+})
+
+it.each([
+  ['as seldom as an idle fetch', [ErrorCode.TOPIC_AUTHORIZATION_FAILED], 500],
+  [
+    'sooner beside an error that may pass',
+    [ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.NOT_LEADER_OR_FOLLOWER],
+    100,
+  ],
+])('a lasting denial is answered %s', async (_, errorCodes, spacingMs) => {
+  const world = await World.with({})
+  const context = world.call(12)
+  const partitions = errorCodes.map((errorCode) => ({ errorCode }))
+  const answer = () =>
+    watch((async () => spacedIfFailing(context, 500, { responses: [{ partitions }] }))())
+  for (let count = 0; count < 12; count++) {
+    const answered = answer()
+    await turns()
+    while (!answered.settled) await world.clock.advance(2)
+  }
+  const last = answer()
+  await world.clock.advance(spacingMs - 1)
+  expect(last.settled).toBe(false)
+  await world.clock.advance(1)
+  expect(last.settled).toBe(true)
+})
+
+describe('a damaged batch', () => {
+  async function toldOnce(clientId: string) {
+    const disk = new MemoryDisk()
+    const world = await World.with({ bad: 1, good: 1 }, { disk })
+    await world.append('bad', 0, batchOf(['x']))
+    disk.open('/data/bad-0/00000000000000000000.log', 'existing').writeSync(Buffer.of(0xff), 65)
+    const context = world.call(12, clientId)
+    const ask = () => codesOf(send(context, { ...USUAL, topics: [at('bad'), at('good')] }))
+    const first = ask()
+    await turns()
+    expect(first.value).toEqual(ERRORS)
+    const second = ask()
+    await turns()
+    return { world, second }
+  }
+  const ERRORS = [ErrorCode.CORRUPT_MESSAGE, ErrorCode.NONE]
+
+  it('is reported at once, and from then on at the end of the wait', async () => {
+    const { world, second } = await toldOnce('app')
+    await world.clock.advance(499)
+    expect(second.settled).toBe(false)
+    await world.clock.advance(1)
+    expect(second.value).toEqual(ERRORS)
+  })
+
+  it('delays no record of another partition', async () => {
+    const { world, second } = await toldOnce('app')
+    await world.append('good', 0, batchOf(['x']))
+    await turns()
+    expect(second.value).toEqual(ERRORS)
+  })
+
+  it('is always reported at once to a client of our own', async () => {
+    expect((await toldOnce(OWN_CLIENT_ID)).second.value).toEqual(ERRORS)
   })
 })
