@@ -13,13 +13,14 @@ const VERIFY_WINDOW_BYTES = 1024 * 1024
 /** The headers of small batches are visited several times, so they get a nearer cache. */
 const SMALL_WINDOW_BYTES = 128 * 1024
 
-/** A consumer that returns this soon gets batches that were verified while it was busy. */
-const AHEAD_MS = 100
+/** For this long, verified batches are sent to any reader without being verified again. */
+const VERIFIED_MS = 100
+const MAX_RANGES = 16
 
 type Start = Pick<Found, 'start' | 'fromOffset' | 'neededBytes'>
 
-/** The batches after the last ones that were sent. Those from `from` to `to` are verified. */
-interface Ahead {
+/** The batches between the positions `from` and `to`, which were verified at `atMs` or later. */
+interface Verified {
   readonly segment: Segment
   readonly from: number
   readonly atMs: number
@@ -29,12 +30,14 @@ interface Ahead {
 }
 
 /**
- * Verifies the batches that a socket will send from the file. Most consumers have one fetch under
- * way at a time, so the next batches of a quick one are verified while it takes in the last ones.
+ * Verifies the batches that a socket will send from the file. Readers that replay side by side
+ * share that work. Most consumers have one fetch under way at a time, so the next batches of a
+ * quick one are verified while it takes in the last ones.
  */
 export class SendVerifier {
   readonly #context: LogContext
-  #ahead: Ahead | undefined
+  /** Oldest first. */
+  #ranges: Verified[] = []
 
   constructor(context: LogContext) {
     this.#context = context
@@ -48,32 +51,51 @@ export class SendVerifier {
     const { clock } = this.#context.env
     const { segment } = source
     const atMs = clock.monotonicMs()
-    const last = this.#ahead
-    const isQuick =
-      last?.segment === segment && last.from === first.start && atMs - last.atMs <= AHEAD_MS
-    const rest = isQuick ? { start: last.to, fromOffset: last.nextOffset, neededBytes: 0 } : first
+    this.#ranges = this.#ranges.filter((range) => atMs - range.atMs <= VERIFIED_MS)
+    // The last byte before these batches was verified moments ago.
+    const isQuick = this.#rangeAt(segment, first.start - 1) !== undefined
+    const rest = this.#firstUnverified(segment, first)
     const maxBytes = clock.scheduler.hasLiveTraffic
       ? MAX_VERIFIED_BYTES_BESIDE_LIVE
       : MAX_VERIFIED_BYTES
     const windowBytes = first.neededBytes === 0 ? SMALL_WINDOW_BYTES : VERIFY_WINDOW_BYTES
     if (end - rest.start > maxBytes || !areIntact(source, rest, end, windowBytes)) return false
-    const ahead = { segment, from: end, atMs, to: end, nextOffset }
-    this.#ahead = ahead
-    if (isQuick && end < limit) {
+    if (rest.start < end) this.#add({ segment, from: rest.start, atMs, to: end, nextOffset })
+    if (isQuick && end < limit && this.#rangeAt(segment, end) === undefined) {
+      const ahead = { segment, from: end, atMs, to: end, nextOffset }
+      this.#add(ahead)
       // The next batches are verified two ticks later, so that the response is sent first.
       clock.endOfTick(() => clock.endOfTick(() => this.#verify(ahead, source, limit)))
     }
     return true
   }
 
-  /** Forgets what was verified ahead. Must be called when batches move or the log closes. */
+  /** Forgets what was verified. Must be called when batches move or the log closes. */
   forget(): void {
-    this.#ahead = undefined
+    this.#ranges = []
   }
 
-  #verify(ahead: Ahead, source: Walked, limit: number): void {
+  #add(range: Verified): void {
+    if (this.#ranges.push(range) > MAX_RANGES) this.#ranges.shift()
+  }
+
+  #rangeAt(segment: Segment, position: number): Verified | undefined {
+    return this.#ranges.find(
+      (range) => range.segment === segment && range.from <= position && position < range.to,
+    )
+  }
+
+  #firstUnverified(segment: Segment, first: Start): Start {
+    const range = this.#rangeAt(segment, first.start)
+    if (range === undefined) return first
+    const next = { start: range.to, fromOffset: range.nextOffset, neededBytes: 0 }
+    return this.#firstUnverified(segment, next)
+  }
+
+  #verify(ahead: Verified, source: Walked, limit: number): void {
     const { segment, from, nextOffset } = ahead
-    if (this.#ahead !== ahead || segment.removed) return
+    const isDone = this.#rangeAt(segment, from) !== undefined
+    if (isDone || !this.#ranges.includes(ahead) || segment.removed) return
     const request = { ...source.request, offset: nextOffset }
     const window = bigBuffers.take(Math.min(limit - from, request.maxBytes, VERIFY_WINDOW_BYTES))
     try {

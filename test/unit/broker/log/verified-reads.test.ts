@@ -180,6 +180,34 @@ describe('batches that are sent from the file', () => {
     expect(locate()).toMatchObject({ sizeBytes: stored.length, verifiedBytes: stored.length })
     expect(Buffer.concat(locate()!.chunks.map(inMemory)).equals(stored)).toBe(true)
     env.disk.flipBit(SEGMENT, stored.length - 3, 1)
+    env.clock.advance(101)
+    expect(locate()).toBeUndefined()
+  })
+
+  it('are verified once for all readers of 100 ms, which their reads do not prolong', async () => {
+    const { env, locate } = await written(30_000)
+    env.clock.advance(1_001)
+    const { open } = locate()!.chunks[0] as FilePart
+    const { calls } = vi.spyOn(open(), 'readSync').mock
+    const verifies = (afterMs: number) => {
+      env.clock.advance(afterMs)
+      calls.length = 0
+      expect(locate()?.nextOffset).toBe(4 * COUNT)
+      return calls.some(([target]) => target.length > 100_000)
+    }
+    expect([60, 40, 1].map(verifies)).toEqual([false, false, true])
+  })
+
+  it.each([
+    ['before', 1],
+    ['behind', 4],
+  ])('are verified %s those that another reader has just got', async (_, damaged) => {
+    const { env, log, batchBytes, locate } = await written(30_000)
+    env.clock.advance(1_001)
+    expect(log.locate(0, batchBytes * 2, 8, true)?.nextOffset).toBe(8)
+    env.clock.advance(damaged === 1 ? 101 : 0)
+    expect(log.locate(8, batchBytes * 2, 16, true)?.nextOffset).toBe(16)
+    env.disk.flipBit(SEGMENT, (damaged + 1) * batchBytes - 3, 1)
     expect(locate()).toBeUndefined()
   })
 
@@ -228,6 +256,7 @@ describe('batches that are sent from the file', () => {
     const locate = () => log.locate(0, 2 * batchBytes, log.logEndOffset)
     expect(locate()).toMatchObject({ verifiedBytes: 2 * batchBytes })
     env.disk.flipBit(SEGMENT, 2 * batchBytes - 3, 1)
+    env.clock.advance(101)
     expect(locate()).toBeUndefined()
   })
 
