@@ -1,12 +1,16 @@
-// npm run release [-- --push REMOTE]
+// npm run release [-- --push REMOTE] [--allow-stale]
 // Makes the release of the commit that is checked out: the packed file and its checksum in release/,
-// and the tag release-VERSION, whose commit has the built package and the GitHub action.
+// and the tag release-VERSION, whose commit has the built package and the GitHub action. It refuses
+// while suites have not passed on this code, unless it has --allow-stale.
 import { execFileSync, execSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { readCommitted } from '../compat-tests/runner/checkout.ts'
+import { GUARDS } from '../compat-tests/runner/guards.ts'
+import { staleSuites } from '../compat-tests/runner/plan.ts'
 
 const ACTION = '.github/actions/setup'
 const OUTPUT = 'release'
@@ -33,6 +37,18 @@ function requireTaggedCommit(): void {
   if (git(['tag', '--points-at', 'HEAD', '--list', sourceTag]) === '') {
     throw new Error(`package.json has ${manifest.version}, but HEAD lacks the tag ${sourceTag}`)
   }
+}
+
+function requireRecentPasses(allowsStale: boolean): void {
+  const names = Object.keys(GUARDS).sort()
+  const stale = staleSuites(readCommitted(names, process.cwd()))
+  if (stale.length === 0) return
+  const count = `${stale.length} of ${names.length} suites have no pass on this code`
+  console.error([`${count}:`, ...stale].join('\n  '))
+  if (allowsStale) return
+  throw new Error(
+    `${count}. Run \`compat-tests/run --record SUITE...\`, commit the results and move the tag, or go on with --allow-stale`,
+  )
 }
 
 /** Copies what `npm pack` would pack, without what only a build needs. */
@@ -91,8 +107,11 @@ function packWithChecksum(folder: string): string {
 
 const work = mkdtempSync(join(tmpdir(), 'ottla-release-'))
 try {
-  const { push: remote } = parseArgs({ options: { push: { type: 'string' } } }).values
+  const { push: remote, 'allow-stale': allowsStale } = parseArgs({
+    options: { push: { type: 'string' }, 'allow-stale': { type: 'boolean', default: false } },
+  }).values
   requireTaggedCommit()
+  requireRecentPasses(allowsStale)
   console.log(`building ${sourceTag}`)
   npm('run build --silent')
   const folder = join(work, 'package')

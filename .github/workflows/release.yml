@@ -13,13 +13,16 @@ jobs:
       contents: write
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The history tells what has changed since each suite has passed.
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: 24
       - run: npm ci
       - run: npm test
       - run: npm run test:release
-      - run: npm run release -- --push origin
+      - run: npm run release -- --push origin ${{ vars.ALLOW_STALE == github.ref_name && '--allow-stale' || '' }}
       - name: Attach the packed file and its checksum to the release
         env:
           GH_TOKEN: ${{ github.token }}

@@ -107,6 +107,14 @@ export function planOf(committed: Committed): Plan {
   return plan
 }
 
+/** Names each suite that has no pass, or guards a file that has changed since, with the reason. */
+export function staleSuites(committed: Committed): string[] {
+  return committed.names
+    .map((name) => candidateOf(name, committed))
+    .filter(({ guarded, age }) => guarded !== NEVER || age === NEVER)
+    .map(({ name, reason }) => `${name.padEnd(22)} ${reason}`)
+}
+
 export function describePlan({ chosen, leftOut, tooLong }: Plan): string {
   const section = (title: string, suites: readonly Candidate[]) => [
     `== ${title}: ${suites.length}`,

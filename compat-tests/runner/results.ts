@@ -22,6 +22,8 @@ export interface Recorded {
   readonly failed: number
   readonly seconds: number
   readonly commit: string
+  /** The version in package.json at its last pass. A later failure keeps it. */
+  readonly passedOn?: string | undefined
 }
 
 export const RESULT_FILES = ['compat-tests/results.json', 'compat-tests/README.md'] as const
@@ -33,11 +35,23 @@ export function readResults(): Readonly<Record<string, Recorded>> {
   return JSON.parse(readFileSync(resultsFile, 'utf8'))
 }
 
-/** Replaces the result of one suite, also with a failure. */
-export function record({ suite, client, version, seconds, tests }: SuiteResult, commit: string) {
+export function recordedOf(
+  { client, version, seconds, tests }: SuiteResult,
+  { commit, release }: { readonly commit: string; readonly release: string },
+  last: Recorded | undefined,
+): Recorded {
   const failed = tests.filter((test) => !test.passed).length
   const passed = tests.length - failed
-  const fresh: Recorded = { client: `${client} ${version}`.trim(), passed, failed, seconds, commit }
+  const passedOn = failed === 0 ? release : last?.passedOn
+  return { client: `${client} ${version}`.trim(), passed, failed, seconds, commit, passedOn }
+}
+
+/** Replaces the result of one suite, also with a failure. */
+export function record(result: SuiteResult, commit: string): void {
+  const { suite } = result
+  const manifest = readFileSync(join(compatFolder, '..', 'package.json'), 'utf8')
+  const release: string = JSON.parse(manifest).version
+  const fresh = recordedOf(result, { commit, release }, readResults()[suite])
   const sorted = Object.entries({ ...readResults(), [suite]: fresh }).sort(([a], [b]) =>
     a < b ? -1 : 1,
   )

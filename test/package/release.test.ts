@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { GUARDS } from '../../compat-tests/runner/guards.ts'
 import { INSTANCE_LIST } from '../instance-list.ts'
 import { root } from '../repository/sources.ts'
 import { ACTION, runAction } from './action-job.ts'
@@ -36,11 +37,11 @@ describe.runIf(process.platform !== 'win32')('a release', { timeout }, () => {
   const settings = ['user.name=a', 'user.email=a@example.com', 'commit.gpgSign=false']
   const git = (...args: string[]) =>
     run('package', 'git', ...settings.flatMap((each) => ['-c', each]), ...args)
-  const release = () =>
+  const release = (...flags: string[]) =>
     run(
       'package',
       join(root, 'node_modules/.bin/tsx'),
-      ...[join(root, 'scripts/release.ts'), '--push', at('remote.git')],
+      ...[join(root, 'scripts/release.ts'), '--push', at('remote.git'), ...flags],
     )
 
   // The repository has the build of the checkout, since a new one would take a minute.
@@ -56,6 +57,12 @@ describe.runIf(process.platform !== 'win32')('a release', { timeout }, () => {
     await git('init')
     await git('add', '.')
     await git('commit', '--message', 'sources')
+    const pass = { failed: 0, commit: await git('rev-parse', 'HEAD') }
+    const results = Object.fromEntries(Object.keys(GUARDS).map((suite) => [suite, pass]))
+    mkdirSync(at('package/compat-tests'))
+    writeFileSync(at('package/compat-tests/results.json'), JSON.stringify(results))
+    await git('add', '.')
+    await git('commit', '--message', 'results')
     await git('update-ref', `refs/tags/v${manifest.version}`, 'HEAD')
     await git('push', at('remote.git'), 'HEAD')
     await release()
@@ -115,13 +122,18 @@ describe.runIf(process.platform !== 'win32')('a release', { timeout }, () => {
     expect([at('cache'), at('action/node_modules')].filter(existsSync)).toEqual([])
   })
 
-  it('can be repeated, but not with other contents under its version', async () => {
+  it('can be repeated, but not with stale suites, or other contents under its version', async () => {
     await release()
     writeFileSync(at('package/README.md'), 'changed')
     await expect(release()).rejects.toThrow(/not committed:\s+M README\.md/)
     await git('commit', '--all', '--message', 'change')
     await expect(release()).rejects.toThrow(`HEAD lacks the tag v${manifest.version}`)
     await git('update-ref', `refs/tags/v${manifest.version}`, 'HEAD')
-    await expect(release()).rejects.toThrow(`the tag ${TAG} exists, with other contents`)
+    const refusal = await release().then(String, ({ stderr }) => stderr)
+    expect(refusal).toMatch(/^ {2}tests-docs +guards README\.md.*\n.*go on with --allow-stale/m)
+    expect(refusal).not.toContain('kafkajs')
+    await expect(release('--allow-stale')).rejects.toThrow(
+      new RegExp(`tests-docs[^]*the tag ${TAG} exists, with other contents`),
+    )
   })
 })

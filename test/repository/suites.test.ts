@@ -5,8 +5,9 @@ import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { GUARDS, guardsOf } from '../../compat-tests/runner/guards.ts'
 import { EVERY_RUN, ON_EVERY_CHANGE } from '../../compat-tests/runner/plan.ts'
-import { readResults, withTable } from '../../compat-tests/runner/results.ts'
+import { readResults, recordedOf, withTable } from '../../compat-tests/runner/results.ts'
 import { TEST_GROUPS } from '../../compat-tests/runner/test-groups.ts'
+import { compatibilityPage } from '../../scripts/compatibility-page.ts'
 import { importsOf, root, sourcesBelow } from './sources.ts'
 
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
@@ -63,6 +64,28 @@ describe('results', () => {
   it.each(['README.md', 'docs/compatibility.md'])("%s counts Kafka's own tests", (page) => {
     const { 'kafka-tests': requests, 'kafka-tests-tools': tools } = readResults()
     expect(read(page)).toContain(`${requests.passed + tools.passed} of Apache Kafka's own tests`)
+  })
+
+  it('the page on compatibility names the release of each last pass (npm run docs)', () => {
+    expect(read('docs/compatibility.md')).toBe(compatibilityPage())
+  })
+
+  it('a claim is as old as its oldest pass, and a failure is no pass', () => {
+    const run = (passed, release, last) =>
+      recordedOf({ client: 'c', version: '1', tests: [{ passed }] }, { release }, last)
+    const pageWith = (results) => compatibilityPage({ ...readResults(), ...results })
+    const [older, newer] = [run(true, '0.9.0'), run(true, '0.10.0')]
+    const page = pageWith({
+      streams: newer,
+      'streams-groups': older,
+      sarama: run(false, '0.10.0', older),
+      kcat: run(false, '0.10.0'),
+      kafkajs: run(true, '0.10.0', older),
+    })
+    expect(page).toContain('| `streams`, `streams-groups` | 0.9.0 |\n')
+    expect(page).toContain('| c 1 | Go | `sarama` | 0.9.0; fails now |\n')
+    expect(page).toContain('| `kcat` | none |\n')
+    expect(page).toContain('| `kafkajs` | 0.10.0 |\n')
   })
 
   it('the README shows them', () => {
