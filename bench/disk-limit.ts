@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
-import { rmSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { run } from '../compat-tests/runner/command.ts'
 import { compileC } from './compile-c.ts'
 import type { Row } from './kafka-rows.ts'
@@ -18,16 +19,31 @@ export class DiskLimit {
     process.once('exit', () => rmSync(this.#folder, { recursive: true, force: true }))
   }
 
-  /** Returns the records per second that the disk allows with the requests of a turn, if known. */
+  /**
+   * Returns the records per second that the disk allows with the requests of a turn, if known. Each
+   * node has a program of its own, and stores the requests to all leaders together.
+   */
   async beside(row: Row, sent: Sent, seconds: number): Promise<number | undefined> {
     const { records, requests, requestBytes } = sent
     if (requests === undefined || requestBytes === undefined) return undefined
     this.#program ??= compileC('baselines/disk-limit.c', this.#folder)
+    const program = this.#program
     const inFlight = row.client.load === 'round-trips' ? 1 : IN_FLIGHT
-    const load = [seconds, row.partitions, Math.round(requestBytes / requests), inFlight]
-    const { stdout } = await run(this.#program, [this.#folder, ...load.map(String)])
+    const bytes = Math.round((row.nodes * requestBytes) / requests)
+    const runAll = (seconds: number) =>
+      Promise.all(
+        Array.from({ length: row.nodes }, async (_, node) => {
+          const folder = join(this.#folder, `node-${node}`)
+          mkdirSync(folder, { recursive: true })
+          const load = [seconds, row.partitions, bytes, inFlight].map(String)
+          const { stdout } = await run(program, [folder, ...load])
+          return (JSON.parse(`${stdout}`) as { requestsPerSecond: number }).requestsPerSecond
+        }),
+      )
+    // The first run of a program fills its write-ahead log, which would hold up the others.
+    await runAll(0)
+    const rates = await runAll(seconds)
     execFileSync('sync', ['--file-system', this.#folder])
-    const { requestsPerSecond } = JSON.parse(`${stdout}`) as { requestsPerSecond: number }
-    return (requestsPerSecond * records) / requests
+    return (rates.reduce((sum, rate) => sum + rate) * records) / requests
   }
 }

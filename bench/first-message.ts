@@ -9,6 +9,7 @@ import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { median, printLine } from './measuring.ts'
 import { measureOpening, measureStart } from './processes.ts'
+import { spreadOf, spreadText } from './spread.ts'
 import { firstMessageMs } from './time-to-message.ts'
 
 const { values: options, positionals: checkouts } = parseArgs({
@@ -50,14 +51,15 @@ async function measure(): Promise<void> {
     baseline.push(await measureOpening('min-listen', options.node))
     resident.push(start.residentMegabytes)
   }
+  const text = (values: number[]) => spreadText(spreadOf(values.map(Math.round)))
   const outcome = {
     name: 'first-message',
     rounds,
-    firstMessageMs: Math.round(median(messages)),
-    readyMs: Math.round(median(ready)),
-    listeningMs: Math.round(median(listening)),
-    emptyListenerMs: Math.round(median(baseline)),
-    idleMegabytes: Math.round(median(resident)),
+    firstMessageMs: text(messages),
+    readyMs: text(ready),
+    listeningMs: text(listening),
+    emptyListenerMs: text(baseline),
+    idleMegabytes: text(resident),
   }
   process.stdout.write(`${JSON.stringify(outcome)}\n`)
 }

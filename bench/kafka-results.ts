@@ -1,9 +1,8 @@
 // The recorded comparison with Kafka. `npm run bench:kafka -- --record` writes it, and
 // `npm run docs` makes the chart and the tables of docs/benchmarks.md from it.
+import type { Spread } from './spread.ts'
 
 export const RESULTS_FILE = new URL('kafka-results.json', import.meta.url)
-/** The rows of an aged cluster take long, so they are recorded apart. */
-export const AGED_RESULTS_FILE = new URL('aged-results.json', import.meta.url)
 
 /** The contender of Ottla and that of Kafka in each comparison. */
 export const COMPARISONS = {
@@ -14,33 +13,34 @@ export const COMPARISONS = {
 
 export type Comparison = keyof typeof COMPARISONS
 
-export interface Medians {
-  readonly rate: number
-  readonly p99Ms: number
+export interface LoadFigures {
+  readonly rate: Spread
+  readonly p99Ms: Spread
   /** A load that runs beside another has none, since they share the broker. */
-  readonly cpuSecondsPerGB?: number | undefined
+  readonly cpuSecondsPerGB?: Spread | undefined
   readonly rounds: number
 }
 
 /** Ottla's figures as multiples of Kafka's in the same round. */
-export interface Ratios extends Medians {
+export interface Ratios extends LoadFigures {
   readonly isClientBound: boolean
 }
 
-/** A load at full speed. What has no valid round is left out. */
+/** A load at full speed. */
 export interface LoadResult {
   readonly title: string
   /** The figures of Ottla with its defaults. */
-  readonly sync?: Medians | undefined
+  readonly sync?: LoadFigures | undefined
+  /** Its rate as a share of that of `baselines/disk-limit.c`. Only loads that write have one. */
+  readonly ofLimit?: Spread | undefined
   readonly ratios: Readonly<Partial<Record<Comparison, Ratios>>>
 }
 
 /** A contender under a load whose rate the client sets. */
 export interface Latency {
   readonly contender: string
-  readonly p50Ms: number
-  readonly p99Ms: number
-  readonly cores: number
+  readonly p50Ms: Spread
+  readonly p99Ms: Spread
   readonly rounds: number
 }
 
@@ -50,22 +50,13 @@ export interface Start {
   readonly idleMegabytes: number
 }
 
-export interface Footprint extends Start {
+export interface Footprint {
   readonly contender: string
-  /** The most resident memory of a node at the end of any turn. */
-  readonly loadedMegabytes?: number | undefined
-}
-
-export interface AgedResults {
-  readonly commit: string
-  /** The fewest rounds behind any figure. */
+  readonly startMs: Spread
+  readonly idleMegabytes: Spread
+  /** For each round, the most resident memory of a node at the end of any turn. */
+  readonly loadedMegabytes?: Spread | undefined
   readonly rounds: number
-  /** The median seconds of both defaults. */
-  readonly lines: readonly {
-    readonly title: string
-    readonly sync: number
-    readonly kafka: number
-  }[]
 }
 
 export interface KafkaResults {

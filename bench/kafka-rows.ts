@@ -30,6 +30,8 @@ export interface Row {
   readonly usesCoordinator?: boolean
   /** The client sets the rate, so that only latency and processor time are compared. */
   readonly isPaced?: boolean
+  /** Waiting for the disk sets its rate, so the whole table has all three comparisons for it. */
+  readonly dependsOnSyncs?: boolean
 }
 
 const librdkafka = (properties: Settings = {}): Client => ({
@@ -61,8 +63,12 @@ function row(name: string, title: string, client: Client, rest: Partial<Row> = {
 
 // Not with librdkafka, whose threads spin while they wait for three brokers, and take a core.
 const cluster: Partial<Row> = { nodes: 3, topicConfig: { 'min.insync.replicas': '2' } }
-const busiestNode = row('16k-12', '16 KB, 12 partitions', smallBatches)
-const busiestCluster = row('three-nodes', 'three nodes', java('kilobytes'), cluster)
+const synced: Partial<Row> = { dependsOnSyncs: true }
+const busiestNode = row('16k-12', '16 KB, 12 partitions', smallBatches, synced)
+const busiestCluster = row('three-nodes', 'three nodes', java('kilobytes'), {
+  ...cluster,
+  ...synced,
+})
 
 /** Returns the load that warms the brokers of a row fastest, by its many requests. */
 export const busiestRowLike = ({ nodes }: Row) => (nodes === 1 ? busiestNode : busiestCluster)
@@ -75,11 +81,11 @@ function liveBeside(load: NonNullable<Row['beside']>['load'], title: string): Ro
   return row(`live-${load}`, `live, beside a ${title}`, franzGo('live'), { ...live, beside })
 }
 
-export const defaultRows: readonly Row[] = [
+export const allRows: readonly Row[] = [
   busiestNode,
   row('16k-200', '16 KB, 200 partitions', smallBatches, { partitions: 200 }),
   row('1000', '1,000 partitions', librdkafka(), { partitions: 1000, timeFactor: 2 }),
-  row('round-trips', 'round trips', java('round-trips'), { partitions: 1 }),
+  row('round-trips', 'round trips', java('round-trips'), { ...synced, partitions: 1 }),
   row('none', 'large batches', librdkafka()),
   ...['snappy', 'gzip', 'lz4', 'zstd'].map((codec) =>
     row(codec, `large batches, ${codec}`, librdkafka({ 'compression.codec': codec })),
@@ -106,16 +112,12 @@ export const defaultRows: readonly Row[] = [
   liveBeside('tls', 'replay with TLS'),
   liveBeside('cold', 'replay from the device'),
   liveBeside('bulk', 'bulk load'),
-  busiestCluster,
-  row('paced', 'three nodes, 5,000 a second', java('paced'), { ...cluster, isPaced: true }),
-]
-
-export const allRows: readonly Row[] = [
-  ...defaultRows,
   row('recompressed', 'topic with `compression.type=zstd`', librdkafka(), {
     topicConfig: { 'compression.type': 'zstd' },
   }),
   row('java-group', 'Java producer and consumer group', java('group')),
+  busiestCluster,
+  row('paced', 'three nodes, 5,000 a second', java('paced'), { ...cluster, isPaced: true }),
   row('three-nodes-group', 'the same on three nodes', java('group'), cluster),
 ]
 
@@ -127,3 +129,9 @@ export function rowsNamed(names: readonly string[]): Row[] {
   if (unknown !== undefined) throw new Error(`no row ${unknown}; there are ${known.join(', ')}`)
   return allRows.filter((row) => namesOf(row).some((name) => names.includes(name)))
 }
+
+/** The rows of docs/benchmarks.md. Each tells a user something that the others do not. */
+export const defaultRows: readonly Row[] = rowsNamed([
+  ...['16k-12', '1000', 'round-trips', 'none', 'zstd'],
+  ...['replay-small', 'live-cold', 'three-nodes'],
+])

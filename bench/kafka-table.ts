@@ -4,6 +4,7 @@ import { COMPARISONS, type Footprint, type Start } from './kafka-results.ts'
 import { allRows } from './kafka-rows.ts'
 import { median } from './measuring.ts'
 import type { Sent } from './order-clients.ts'
+import { spreadOf, spreadText } from './spread.ts'
 
 /** Shorter turns are trials. */
 export const FULL_SECONDS = 10
@@ -109,12 +110,12 @@ function comparisonsOf(names: readonly string[]): Pair<string>[] {
   })
 }
 
-export const medians = (lines: readonly number[][]) =>
+const medians = (lines: readonly number[][]) =>
   (lines[0] ?? []).map((_, column) => median(lines.map((line) => line[column]!)))
 
 interface Compared {
-  /** The median of each column. */
-  readonly ratios: number[]
+  /** The columns of each round. */
+  readonly ratios: number[][]
   /** The number of valid rounds. */
   readonly rounds: number
   readonly isClientBound: boolean
@@ -138,7 +139,7 @@ export function compare(turns: readonly Turn[], names: Pair<string>, columns: Co
     columns(own).map((value, at) => value / columns(other)[at]!),
   )
   return {
-    ratios: medians(ratios),
+    ratios,
     rounds: valid.length,
     isClientBound: 2 * shown.filter(([own]) => isClientBound(own)).length > shown.length,
     reason: valid.length === 0 ? pairs.at(-1)?.map(whyVoid).find(Boolean) : undefined,
@@ -146,7 +147,7 @@ export function compare(turns: readonly Turn[], names: Pair<string>, columns: Co
 }
 
 function cellOf({ ratios, isClientBound, reason }: Compared): string {
-  const texts = ratios.map((ratio) => ratio.toFixed(2))
+  const texts = medians(ratios).map((ratio) => ratio.toFixed(2))
   if (isClientBound) texts[0] += '†'
   if (reason !== undefined) texts.push(`void: ${reason}`)
   return texts.join(', ')
@@ -184,19 +185,29 @@ export function figuresOf(turns: readonly Turn[], name: string): Figures[] {
   )
 }
 
+/** Returns the rate of each round as a share of what the disk allows. */
+export function sharesOfLimit({ turns, columns }: Line, name: string): number[] {
+  if (columns !== ofProducer) return []
+  return figuresOf(turns, name).flatMap(({ rate, limit }) => (limit ? [rate / limit] : []))
+}
+
 /** Returns the start time and the memory of each contender whose start was measured. */
 export function footprintsOf(turns: readonly Turn[]): Footprint[] {
   return distinct(turns.map(({ contender }) => contender)).flatMap((contender) => {
     const starts = turns.flatMap((turn) => (turn.contender === contender && turn.start) || [])
     if (starts.length === 0) return []
-    const medianOf = (figure: keyof Start) => Math.round(median(starts.map((one) => one[figure])))
-    const loaded = figuresOf(turns, contender).map(({ megabytes }) => Math.round(megabytes))
-    const loadedMegabytes = loaded.length > 0 ? Math.max(...loaded) : undefined
+    const spread = (figure: keyof Start) => spreadOf(starts.map((one) => Math.round(one[figure])))
+    const loaded = distinct(turns.map(({ round }) => round)).flatMap((round) => {
+      const ofRound = turns.filter((turn) => turn.round === round)
+      const all = figuresOf(ofRound, contender).map(({ megabytes }) => Math.round(megabytes))
+      return all.length > 0 ? [Math.max(...all)] : []
+    })
     return {
       contender,
-      startMs: medianOf('startMs'),
-      idleMegabytes: medianOf('idleMegabytes'),
-      loadedMegabytes,
+      startMs: spread('startMs'),
+      idleMegabytes: spread('idleMegabytes'),
+      loadedMegabytes: loaded.length > 0 ? spreadOf(loaded) : undefined,
+      rounds: starts.length,
     }
   })
 }
@@ -210,11 +221,12 @@ function markdown(head: readonly string[], lines: readonly string[][]): string[]
 function ratioTable(turns: readonly Turn[], names: readonly string[]): string[] {
   const comparisons = comparisonsOf(names)
   const first = names.includes('sync') ? 'sync' : (comparisons[0] ?? names)[0]!
-  const lines = linesOf(turns).map(({ title, turns: ofRow, columns }) => {
+  const lines = linesOf(turns).map((line) => {
+    const { title, turns: ofRow, columns } = line
     const own = figuresOf(ofRow, first)
     const [rate = '', p99 = '', cpu = ''] = medians(own.map(columns)).map(digits)
-    const shares = own.flatMap(({ rate, limit }) => (limit ? [rate / limit] : []))
-    const ofLimit = shares.length > 0 && columns === ofProducer ? median(shares).toFixed(2) : ''
+    const shares = sharesOfLimit(line, first)
+    const ofLimit = shares.length > 0 ? median(shares).toFixed(2) : ''
     const compared = comparisons.map((pair) => compare(ofRow, pair, columns))
     const counts = compared.map(({ rounds }) => rounds)
     const rounds = distinct(counts).length > 1 ? counts.join('/') : `${counts[0] ?? own.length}`
@@ -242,10 +254,10 @@ function latencyTable(title: string, ofRow: readonly Turn[], names: readonly str
   return lines.length === 0 ? [] : markdown(head, lines)
 }
 
-export const agedTitlesOf = (turns: readonly Turn[]) =>
+const agedTitlesOf = (turns: readonly Turn[]) =>
   distinct(turns.flatMap(({ durations }) => Object.keys(durations ?? {})))
 
-export const durationsOf = (turns: readonly Turn[], title: string, contender: string) =>
+const durationsOf = (turns: readonly Turn[], title: string, contender: string) =>
   turns.flatMap((turn) => (turn.contender === contender && turn.durations?.[title]) || [])
 
 function agedTable(turns: readonly Turn[], names: readonly string[]): string[] {
@@ -301,8 +313,8 @@ export function table(turns: readonly Turn[]): string {
     ...agedTable(turns, names),
     ...crowdTable(turns, names),
     ...footprintsOf(turns).map(
-      (one) =>
-        `${titleOf(one.contender)} starts in ${one.startMs} ms, with ${one.idleMegabytes} MB.`,
+      ({ contender, startMs, idleMegabytes }) =>
+        `${titleOf(contender)} starts in ${spreadText(startMs)} ms, with ${spreadText(idleMegabytes)} MB.`,
     ),
     `† The clients limit Ottla's rate. Measured at ${commitsOf(turns)}.`,
     ...failed.map(({ row, contender, failure }) => `Failed: ${row} on ${contender}: ${failure}`),

@@ -1,81 +1,90 @@
 import {
-  type AgedResults,
   COMPARISONS,
   type KafkaResults,
   type Latency,
+  type LoadFigures,
   type LoadResult,
-  type Medians,
 } from './kafka-results.ts'
 import {
-  agedTitlesOf,
   commitsOf,
   compare,
-  durationsOf,
   figuresOf,
   footprintsOf,
   type Line,
   linesOf,
-  medians,
   pacedRowsOf,
+  sharesOfLimit,
   type Turn,
 } from './kafka-table.ts'
-import { median } from './measuring.ts'
+import { MIN_ROUNDS, spreadOf } from './spread.ts'
 
 const CONTENDERS = ['sync', 'os', 'kafka', 'flushed']
 
-const rounded = (value: number) => Number(value.toPrecision(3))
+function requireRounds(what: string, rounds: number): number {
+  if (rounds >= MIN_ROUNDS) return rounds
+  throw new Error(
+    `${what} has ${rounds} of ${MIN_ROUNDS} valid rounds; run it again with this file`,
+  )
+}
 
-function named(values: readonly number[], rounds: number): Medians {
-  const [rate, p99Ms, cpuSecondsPerGB] = values.map(rounded)
+const hasRun = (turns: readonly Turn[], name: string) =>
+  turns.some(({ contender }) => contender === name)
+
+/** Takes the columns of each round. */
+function loadFiguresOf(what: string, lines: readonly number[][]): LoadFigures {
+  const rounds = requireRounds(what, lines.length)
+  const [rate, p99Ms, cpuSecondsPerGB] = lines[0]!.map((_, column) =>
+    spreadOf(lines.map((line) => line[column]!)),
+  )
   return { rate: rate!, p99Ms: p99Ms!, cpuSecondsPerGB, rounds }
 }
 
-function loadResultOf({ title, turns, columns }: Line): LoadResult {
-  const own = figuresOf(turns, 'sync')
-  const ratios = Object.entries(COMPARISONS).flatMap(([name, pair]) => {
-    const { ratios, rounds, isClientBound } = compare(turns, pair, columns)
-    return rounds === 0 ? [] : [[name, { ...named(ratios, rounds), isClientBound }]]
-  })
-  const sync = own.length === 0 ? undefined : named(medians(own.map(columns)), own.length)
-  return { title, sync, ratios: Object.fromEntries(ratios) }
+function loadResultOf(line: Line): LoadResult {
+  const { title, turns, columns } = line
+  const ratios = Object.entries(COMPARISONS)
+    .filter(([, pair]) => pair.every((name) => hasRun(turns, name)))
+    .map(([name, pair]) => {
+      const { ratios, isClientBound } = compare(turns, pair, columns)
+      return [name, { ...loadFiguresOf(`"${title}" with ${name}`, ratios), isClientBound }]
+    })
+  const own = figuresOf(turns, 'sync').map(columns)
+  const shares = sharesOfLimit(line, 'sync')
+  if (shares.length > 0) requireRounds(`the limit of "${title}"`, shares.length)
+  return {
+    title,
+    sync: hasRun(turns, 'sync') ? loadFiguresOf(`"${title}" on sync`, own) : undefined,
+    ofLimit: shares.length > 0 ? spreadOf(shares) : undefined,
+    ratios: Object.fromEntries(ratios),
+  }
 }
 
-function latenciesOf(turns: readonly Turn[]): Latency[] {
-  return CONTENDERS.flatMap((contender) => {
-    const lines = figuresOf(turns, contender).map((one) => [one.p50Ms, one.p99Ms, one.brokerCores])
-    if (lines.length === 0) return []
-    const [p50Ms, p99Ms, cores] = medians(lines).map(rounded)
-    return [{ contender, p50Ms: p50Ms!, p99Ms: p99Ms!, cores: cores!, rounds: lines.length }]
+function latenciesOf(title: string, turns: readonly Turn[]): Latency[] {
+  return CONTENDERS.filter((name) => hasRun(turns, name)).map((contender) => {
+    const all = figuresOf(turns, contender)
+    return {
+      contender,
+      rounds: requireRounds(`"${title}" on ${contender}`, all.length),
+      p50Ms: spreadOf(all.map(({ p50Ms }) => p50Ms)),
+      p99Ms: spreadOf(all.map(({ p99Ms }) => p99Ms)),
+    }
   })
 }
 
-/** Returns the medians of the turns. Trials and contenders with further settings do not count. */
+/**
+ * Returns the median and the range of each figure, and throws if one has too few rounds. Trials and
+ * contenders with further settings do not count.
+ */
 export function resultsOf(all: readonly Turn[], kafkaVersion: string): KafkaResults {
   const turns = all.filter(({ isTrial, contender }) => !isTrial && CONTENDERS.includes(contender))
   const loads = linesOf(turns)
     .map(loadResultOf)
     .filter(({ ratios }) => Object.keys(ratios).length > 0)
   if (loads.length === 0) throw new Error('no full round at full speed compares Ottla with Kafka')
-  const paced = pacedRowsOf(turns)
-    .map(({ title, turns }) => ({ title, latencies: latenciesOf(turns) }))
-    .filter(({ latencies }) => latencies.length > 0)
-  return { commit: commitsOf(turns), kafkaVersion, footprints: footprintsOf(turns), loads, paced }
-}
-
-/** Returns the medians of the full turns on an aged cluster. Each row needs both defaults. */
-export function agedResultsOf(all: readonly Turn[]): AgedResults {
-  const turns = all.filter(({ isTrial, contender }) => !isTrial && CONTENDERS.includes(contender))
-  let rounds = Number.POSITIVE_INFINITY
-  const seconds = (title: string, contender: string) => {
-    const own = durationsOf(turns, title, contender)
-    if (own.length === 0) throw new Error(`${contender} has no full turn for "${title}"`)
-    rounds = Math.min(rounds, own.length)
-    return rounded(median(own))
-  }
-  const lines = agedTitlesOf(all).map((title) => ({
+  const paced = pacedRowsOf(turns).map(({ title, turns }) => ({
     title,
-    sync: seconds(title, 'sync'),
-    kafka: seconds(title, 'kafka'),
+    latencies: latenciesOf(title, turns),
   }))
-  return { commit: commitsOf(turns), rounds, lines }
+  const footprints = footprintsOf(turns)
+  for (const { contender, rounds } of footprints) requireRounds(`the start of ${contender}`, rounds)
+  return { commit: commitsOf(turns), kafkaVersion, footprints, loads, paced }
 }

@@ -22,7 +22,8 @@ import {
 } from '../compat-tests/runner/toolchains.ts'
 import { startRealKafka } from '../compat-tests/servers/real-kafka.ts'
 import { built } from '../test/unit/cli/process.ts'
-import { median, temporaryFolder } from './measuring.ts'
+import { temporaryFolder } from './measuring.ts'
+import { spreadOf, spreadText, twoDecimals } from './spread.ts'
 
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '3' } } })
 assert.match(values.rounds, /^[1-9]\d*$/, '--rounds must be a positive integer')
@@ -131,6 +132,6 @@ const printRow = (...cells: string[]) => console.log(`| ${cells.join(' | ')} |`)
 printRow('seconds', ...columns.map(({ title }) => title))
 printRow('---', ...columns.map(() => '---:'))
 for (const [at, row] of ROWS.entries()) {
-  const medians = columns.map(({ rounds }) => median(rounds.map((times) => times[at]!)))
-  printRow(row, ...medians.map((ms) => (ms / 1_000).toFixed(2)))
+  const spreads = columns.map(({ rounds }) => spreadOf(rounds.map((times) => times[at]! / 1_000)))
+  printRow(row, ...spreads.map((spread) => spreadText(spread, twoDecimals)))
 }

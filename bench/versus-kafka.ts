@@ -7,7 +7,8 @@
  *                         start for the start time and the memory of a new node;
  *                         names from aged-rows.ts, or aged for all of them;
  *                         names from crowd-rows.ts, or crowd for all of them
- * --contenders TEXT,TEXT  by default kafka,sync,flushed,os, or with --rows only kafka,sync.
+ * --contenders TEXT,TEXT  by default kafka,sync, and without --rows also flushed,os in the rows
+ *                         whose rate depends on syncs.
  *                         contenders.ts says what may follow a name, as in
  *                         'os,os checkout=../release --cpu-prof'.
  * --rounds 3              with 0, it only prints the table
@@ -15,8 +16,8 @@
  * --again                 keeps Kafka warm after the table. Each line of input starts a further
  *                         run, with Ottla's build of that time; the line may name other contenders.
  * --file PATH             gets a line of JSON for each turn
- * --record                replaces kafka-results.json with the medians of that file's full turns,
- *                         and aged-results.json if it has such rows
+ * --record                replaces kafka-results.json with the medians and ranges of that file's
+ *                         full turns. It refuses a figure of fewer than three rounds.
  *
  * The table has all full turns of the file, or else the trials of its last run. The exit code is 1
  * if a turn has failed.
@@ -33,7 +34,7 @@ import { agedRows, measureAged } from './aged-rows.ts'
 import { type Contender, parseContender, startContender } from './contenders.ts'
 import { crowdRows, measureCrowd } from './crowd-rows.ts'
 import { DiskLimit } from './disk-limit.ts'
-import { AGED_RESULTS_FILE, RESULTS_FILE } from './kafka-results.ts'
+import { RESULTS_FILE } from './kafka-results.ts'
 import { defaultRows, type Row, rowsNamed } from './kafka-rows.ts'
 import {
   type Figures,
@@ -45,7 +46,7 @@ import {
 } from './kafka-table.ts'
 import { pause, residentMegabytes } from './measuring.ts'
 import { OrderClients } from './order-clients.ts'
-import { agedResultsOf, resultsOf } from './record-results.ts'
+import { resultsOf } from './record-results.ts'
 import { progress, Turns } from './turns.ts'
 
 /** A turn is repeated while Kafka's JVM is still compiling. */
@@ -54,6 +55,7 @@ const START = 'start'
 const AGED = 'aged'
 const CROWD = 'crowd'
 const IDLE_MS = 1_000
+const DEFAULTS = 'kafka,sync'
 
 const { values: options } = parseArgs({
   options: {
@@ -200,12 +202,18 @@ async function stopClusters(keepsKafka: boolean): Promise<void> {
   for (const [key] of ending) running.delete(key)
 }
 
-async function runRows(names: string): Promise<void> {
-  const contenders = names.split(',').map(parseContender)
+function contendersOf(names: string | undefined, row?: Row): Contender[] {
+  const hasAll = options.rows === undefined && row?.dependsOnSyncs
+  return (names ?? (hasAll ? `${DEFAULTS},flushed,os` : DEFAULTS)).split(',').map(parseContender)
+}
+
+async function runRows(names: string | undefined): Promise<void> {
+  const contenders = contendersOf(names)
   const git = spawnSync('git', ['describe', '--always', '--dirty', '--exclude=*'])
   const commit = git.status === 0 ? `${git.stdout}`.trim() : 'an unknown commit'
   current = { run: new Date().toISOString(), commit }
-  const count = rounds * (rows.length + aged.length + crowd.length) * contenders.length
+  const ofRows = rows.flatMap((row) => contendersOf(names, row))
+  const count = rounds * (ofRows.length + (aged.length + crowd.length) * contenders.length)
   progress(`${count} turns of ${seconds} s go to ${options.file}`)
   if (rounds > 0 && (rowNames?.includes(START) ?? true)) await takeStarts(contenders)
   for (const row of aged) {
@@ -219,7 +227,7 @@ async function runRows(names: string): Promise<void> {
     }))
   }
   for (const [index, row] of rows.entries()) {
-    await takeRounds(row, contenders)
+    await takeRounds(row, contendersOf(names, row))
     if (rows[index + 1]?.nodes === row.nodes) continue
     await stopClusters(options.again && rows[0]!.nodes === row.nodes && index === rows.length - 1)
   }
@@ -230,7 +238,7 @@ async function runRows(names: string): Promise<void> {
 appendFileSync(options.file, '')
 // An interrupted run prints its table too.
 process.once('exit', printTable)
-let names = options.contenders ?? (options.rows ? 'kafka,sync' : 'kafka,sync,flushed,os')
+let names = options.contenders
 await runRows(names)
 for await (const line of options.again ? createInterface(process.stdin) : []) {
   names = line.trim() || names
@@ -239,12 +247,8 @@ for await (const line of options.again ? createInterface(process.stdin) : []) {
 }
 await stopClusters(false)
 if (options.record) {
-  const store = (file: URL, results: object) =>
-    writeFileSync(file, `${JSON.stringify(results, null, 2)}\n`)
-  const ofAged = turnsInFile().filter(({ durations, isTrial }) => durations && !isTrial)
-  const others = turnsInFile().filter(({ row }) => !row.startsWith(AGED) && !row.startsWith(CROWD))
-  if (ofAged.length > 0) store(AGED_RESULTS_FILE, agedResultsOf(ofAged))
-  if (ofAged.length === 0 || others.length > 0) store(RESULTS_FILE, resultsOf(others, kafkaVersion))
+  const turns = turnsInFile().filter(({ row }) => !row.startsWith(AGED) && !row.startsWith(CROWD))
+  writeFileSync(RESULTS_FILE, `${JSON.stringify(resultsOf(turns, kafkaVersion), null, 2)}\n`)
   progress('recorded; npm run docs writes the page and the chart')
 }
 process.exit()

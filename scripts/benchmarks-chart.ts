@@ -6,6 +6,7 @@ import {
   type Latency,
   type LoadResult,
 } from '../bench/kafka-results.ts'
+import type { Spread } from '../bench/spread.ts'
 
 export const CHART_TITLE =
   "Ottla's throughput, latency, start time and memory as multiples of Kafka's"
@@ -36,37 +37,32 @@ interface Line {
 /** `Object.keys` forgets the type of the keys. */
 export const comparisons = Object.keys(COMPARISONS) as Comparison[]
 
-/** Returns the ratio of the rates with two decimals, and with † if the clients limit it. */
-export function rateText({ ratios }: LoadResult, comparison: Comparison): string {
-  const found = ratios[comparison]
-  return found === undefined ? '' : `${found.rate.toFixed(2)}${found.isClientBound ? '†' : ''}`
-}
+/** Returns † if the clients limit the rate. */
+export const boundMark = ({ ratios }: LoadResult, comparison: Comparison): string =>
+  ratios[comparison]?.isClientBound ? '†' : ''
 
 function rateLine(load: LoadResult): Line {
   const bars = comparisons.map((name) => {
-    const ratio = load.ratios[name]?.rate
+    const ratio = load.ratios[name]?.rate.median
     return ratio === undefined
       ? undefined
-      : { ratio, text: rateText(load, name), isBehind: ratio < 1 }
+      : { ratio, text: `${ratio.toFixed(2)}${boundMark(load, name)}`, isBehind: ratio < 1 }
   })
   return { title: load.title, bars }
 }
 
 /** The loads whose p99 is a broker's response time. That of three nodes is the client's queue. */
-const WITH_LATENCY = [
-  '16 KB, 12 partitions',
-  '1,000 partitions',
-  'round trips',
-  'large batches',
-  'records of 900 KB',
-]
+const WITH_LATENCY = ['16 KB, 12 partitions', '1,000 partitions', 'round trips', 'large batches']
 
 function latencyLine({ title, ratios }: LoadResult): Line {
-  return { title: `p99: ${title}`, bars: comparisons.map((name) => costBar(ratios[name]?.p99Ms)) }
+  return {
+    title: `p99: ${title}`,
+    bars: comparisons.map((name) => costBar(ratios[name]?.p99Ms.median)),
+  }
 }
 
 /** A broker that cannot keep up with a fixed rate has a latency that grows with the run's length. */
-export const isSaturated = ({ p50Ms }: Latency): boolean => p50Ms > 1_000
+export const isSaturated = ({ p50Ms }: Latency): boolean => p50Ms.median > 1_000
 
 function costBar(ratio: number | undefined): Bar | undefined {
   return ratio === undefined ? undefined : { ratio, text: ratio.toFixed(2), isBehind: ratio > 1 }
@@ -76,9 +72,9 @@ function costBar(ratio: number | undefined): Bar | undefined {
 function costLine<Result extends { readonly contender: string }>(
   title: string,
   results: readonly Result[],
-  figureOf: (result: Result) => number | undefined,
+  figureOf: (result: Result) => Spread | undefined,
 ): Line {
-  const figures = new Map(results.map((result) => [result.contender, figureOf(result)]))
+  const figures = new Map(results.map((result) => [result.contender, figureOf(result)?.median]))
   const bars = Object.values(COMPARISONS).map((pair) => {
     const [own, other] = pair.map((name) => figures.get(name))
     if (own === undefined || other === undefined) return undefined

@@ -1,24 +1,25 @@
-// Makes the chart of docs/benchmarks.md, the parts of that page between marks, and the table for
-// sizing a cluster, from the recorded comparison with Kafka.
+// Makes the chart of docs/benchmarks.md, the parts of that page between marks, the table for sizing
+// a cluster and the README's headline, from the recorded comparison with Kafka.
 import { readFileSync, writeFileSync } from 'node:fs'
 import {
-  AGED_RESULTS_FILE,
-  type AgedResults,
+  type Comparison,
   type KafkaResults,
   type LoadResult,
-  type Medians,
   RESULTS_FILE,
 } from '../bench/kafka-results.ts'
+import { type Spread, spreadText, twoDecimals, withCommas } from '../bench/spread.ts'
 import {
   benchmarksChart,
+  boundMark,
   CHART_TITLE,
   comparisons,
   isSaturated,
-  rateText,
 } from './benchmarks-chart.ts'
+import { table, withPart } from './generated-parts.ts'
 
 const PAGE = 'benchmarks.md'
 const SIZING = 'operating/deploying.md'
+const README = '../README.md'
 const CHART = 'benchmarks.svg'
 const CONTENDERS: Readonly<Record<string, string>> = {
   sync: 'Ottla, `sync`',
@@ -29,18 +30,30 @@ const CONTENDERS: Readonly<Record<string, string>> = {
 
 const inDocs = (name: string) => new URL(`../docs/${name}`, import.meta.url)
 
-function table(head: readonly string[], lines: readonly string[][]): string {
-  const rule = head.map((_, column) => (column === 0 ? '---' : '---:'))
-  return [head, rule, ...lines].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
-}
+const cell = (spread: Spread | undefined, format = withCommas) =>
+  spread === undefined ? '' : spreadText(spread, format)
 
-function loadTable(loads: readonly LoadResult[], figure: keyof Medians, unit: string): string {
+function rateTable(loads: readonly LoadResult[]): string {
   const lines = loads.map((load) => [
     load.title,
-    load.sync?.[figure]?.toLocaleString('en') ?? '',
-    ...comparisons.map((name) =>
-      figure === 'rate' ? rateText(load, name) : (load.ratios[name]?.[figure]?.toFixed(2) ?? ''),
+    cell(load.sync?.rate, (rate) => withCommas(rate / 1_000)),
+    cell(load.ofLimit, twoDecimals),
+    ...comparisons.map(
+      (name) => cell(load.ratios[name]?.rate, twoDecimals) + boundMark(load, name),
     ),
+  ])
+  return table(['load', '`sync`: 1,000 records/s', "of the disk's limit", ...comparisons], lines)
+}
+
+function costTable(
+  loads: readonly LoadResult[],
+  figure: 'p99Ms' | 'cpuSecondsPerGB',
+  unit: string,
+): string {
+  const lines = loads.map((load) => [
+    load.title,
+    cell(load.sync?.[figure]),
+    ...comparisons.map((name) => cell(load.ratios[name]?.[figure], twoDecimals)),
   ])
   const filled = lines.filter(([, ...cells]) => cells.some((cell) => cell !== ''))
   return table(['load', `\`sync\`: ${unit}`, ...comparisons], filled)
@@ -55,7 +68,7 @@ function pacedTable(paced: KafkaResults['paced']): string {
     ...names.map((name) => {
       const found = latencies.find(({ contender }) => contender === name)
       if (found === undefined) return ''
-      return isSaturated(found) ? 'saturated' : `${found.p50Ms} / ${found.p99Ms}`
+      return isSaturated(found) ? 'saturated' : `${cell(found.p50Ms)} / ${cell(found.p99Ms)}`
     }),
   ])
   return table(['p50 / p99 ms', ...names.map((name) => CONTENDERS[name]!)], lines)
@@ -64,24 +77,31 @@ function pacedTable(paced: KafkaResults['paced']): string {
 function footprintTable(footprints: KafkaResults['footprints']): string {
   const lines = footprints.map(({ contender, startMs, idleMegabytes, loadedMegabytes }) => [
     CONTENDERS[contender] ?? contender,
-    ...[startMs, idleMegabytes, loadedMegabytes].map((value) => value?.toLocaleString('en') ?? ''),
+    ...[startMs, idleMegabytes, loadedMegabytes].map((spread) => cell(spread)),
   ])
   return table(['a node', 'start, ms', 'idle, MB', 'most after a load, MB'], lines)
 }
 
-function agedTable({ commit, rounds, lines }: AgedResults): string {
-  const origin = `seconds at ${commit}, ${rounds} ${rounds === 1 ? 'round' : 'rounds'}`
-  const cells = lines.map(({ title, sync, kafka }) => [title, `${sync}`, `${kafka}`])
-  return table([origin, 'Ottla', 'Kafka'], cells)
+function headline(loads: readonly LoadResult[]): string {
+  const { ratios } = loads.find(({ title }) => title === '16 KB, 12 partitions') ?? {}
+  const times = (name: Comparison) => ratios?.[name]?.rate.median.toFixed(2)
+  const [flushed, defaults] = [times('both wait for the disk'), times('both defaults')]
+  if (flushed === undefined || defaults === undefined) {
+    throw new Error('the README needs the row 16k-12 with the contenders sync, kafka and flushed')
+  }
+  return [
+    `With batches of 16 KB, Ottla has **${flushed} times Kafka's throughput** if both wait for fsync.`,
+    `It has **${defaults} times** that of Kafka's default, which skips fsync.`,
+  ].join('\n')
 }
 
-/** docs/operating/deploying.md explains each row. */
+/** docs/operating/deploying.md explains each row. The slowest round counts. */
 function sizingTable(loads: readonly LoadResult[]): string {
   const [RATES, REPLICAS] = [[10, 100, 1_000], 3]
   const text = (value: number) => value.toLocaleString('en', { maximumSignificantDigits: 2 })
   const row = (title: string, cell: (megabytes: number) => string) => [title, ...RATES.map(cell)]
   const cpuRows = (batches: string, title: string, copies: number) => {
-    const seconds = loads.find((load) => load.title === title)?.sync?.cpuSecondsPerGB
+    const seconds = loads.find((load) => load.title === title)?.sync?.cpuSecondsPerGB?.max
     if (seconds === undefined) return []
     const coresFor = (rate: number) => (rate * seconds * copies) / 1_000
     return [
@@ -118,38 +138,28 @@ function origin({ commit, kafkaVersion, loads, paced }: KafkaResults): string {
   const count = least === most ? `${least}` : `${least} to ${most}`
   return [
     `These figures compare Ottla at commit ${commit} with Kafka ${kafkaVersion}.`,
-    `Each is the median of ${count} ${most === 1 ? 'round' : 'rounds'}.`,
+    `Each is the median of ${count} rounds, with the lowest and the highest in brackets.`,
   ].join('\n')
-}
-
-/** Replaces what stands between `<!--generated:NAME-->` and `<!--end-->`. */
-function withPart(page: string, [name, text]: [string, string]): string {
-  const mark = `<!--generated:${name}-->`
-  const start = page.indexOf(mark)
-  const end = page.indexOf('<!--end-->', start)
-  if (start === -1 || end === -1) throw new Error(`a page lacks the marks of "${name}"`)
-  return `${page.slice(0, start)}${mark}\n\n${text}\n\n${page.slice(end)}`
 }
 
 /** Returns the text of the pages and of the chart, by their names in docs/. */
 export function benchmarkFiles(
   results: KafkaResults = JSON.parse(readFileSync(RESULTS_FILE, 'utf8')),
-  aged: AgedResults = JSON.parse(readFileSync(AGED_RESULTS_FILE, 'utf8')),
 ): Record<string, string> {
   const { loads, paced } = results
   const parts = {
     chart: `![${CHART_TITLE}, as bars. The tables have the same numbers.](${CHART})`,
     origin: origin(results),
-    rate: loadTable(loads, 'rate', 'records/s'),
-    p99: loadTable(loads, 'p99Ms', 'p99 ms'),
+    rate: rateTable(loads),
+    p99: costTable(loads, 'p99Ms', 'p99 ms'),
     paced: pacedTable(paced),
     footprint: footprintTable(results.footprints),
-    aged: agedTable(aged),
-    processor: loadTable(loads, 'cpuSecondsPerGB', 's/GB'),
+    processor: costTable(loads, 'cpuSecondsPerGB', 's/GB'),
   }
   const page = Object.entries(parts).reduce(withPart, readFileSync(inDocs(PAGE), 'utf8'))
   const sizing = withPart(readFileSync(inDocs(SIZING), 'utf8'), ['sizing', sizingTable(loads)])
-  return { [PAGE]: page, [SIZING]: sizing, [CHART]: benchmarksChart(results) }
+  const readme = withPart(readFileSync(inDocs(README), 'utf8'), ['headline', headline(loads)])
+  return { [PAGE]: page, [SIZING]: sizing, [README]: readme, [CHART]: benchmarksChart(results) }
 }
 
 export function writeBenchmarks(): void {

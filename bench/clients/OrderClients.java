@@ -96,13 +96,19 @@ public class OrderClients {
         });
       }
       producer.flush();
-      double batches = metric(producer, "byte-total") / metric(producer, "batch-size-avg");
-      return turn.result(",\"batches\":" + Math.round(batches));
+      double bytes = metric(producer, "producer-topic-metrics", "byte-total");
+      return turn.result(String.format(
+          Locale.ROOT,
+          ",\"batches\":%.0f,\"requests\":%.0f,\"requestBytes\":%.0f",
+          bytes / metric(producer, "producer-metrics", "batch-size-avg"),
+          metric(producer, "producer-metrics", "request-total"),
+          bytes));
     }
   }
 
-  static double metric(KafkaProducer<byte[], byte[]> producer, String name) {
+  static double metric(KafkaProducer<byte[], byte[]> producer, String group, String name) {
     return (double) producer.metrics().values().stream()
+        .filter(metric -> metric.metricName().group().equals(group))
         .filter(metric -> metric.metricName().name().equals(name))
         .findAny().orElseThrow().metricValue();
   }
