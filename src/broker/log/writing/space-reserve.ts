@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 
-/** The largest share of a volume that is kept free, unless `ottla.log.reserve.bytes` is set. */
+/** The largest share of a volume that the default of `ottla.log.reserve.bytes` keeps free. */
 const DEFAULT_MAX_SHARE = 0.1
 /** The most that the default percentage reserves. A broker needs no more on a larger volume. */
 const DEFAULT_PERCENT_MAX_BYTES = 4 * 1024 ** 3
@@ -11,7 +11,7 @@ export function reserveBytesOf(config: BrokerConfig, totalBytes: number): number
     (totalBytes * config.get('ottla.log.reserve.percent')) / 100,
     config.isSet('ottla.log.reserve.percent') ? totalBytes : DEFAULT_PERCENT_MAX_BYTES,
   )
-  const wantedBytes = Math.max(config.get('ottla.log.reserve.bytes'), percentBytes)
   const maxShare = config.isSet('ottla.log.reserve.bytes') ? 1 : DEFAULT_MAX_SHARE
-  return Math.min(wantedBytes, totalBytes * maxShare)
+  const fixedBytes = Math.min(config.get('ottla.log.reserve.bytes'), totalBytes * maxShare)
+  return Math.max(fixedBytes, percentBytes)
 }

@@ -48,6 +48,8 @@ it.each([
   [{}, 100, 2],
   [{}, 1_000, 4],
   [{ 'ottla.log.reserve.percent': '2' }, 1_000, 20],
+  [{ 'ottla.log.reserve.percent': '2' }, 5, 0.5],
+  [{ 'ottla.log.reserve.percent': '25' }, 1_000, 250],
   [{ 'ottla.log.reserve.bytes': `${200 * GIB}` }, 1_000, 200],
 ])('with %j, a volume of %d GiB has a reserve of %d GiB', (keys, total, reserve) => {
   expect(reserveBytesOf(BrokerConfig.of(keys), total * GIB)).toBe(reserve * GIB)
