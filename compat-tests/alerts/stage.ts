@@ -47,7 +47,7 @@ export async function startStage(server: Postgres, nodes: number, speed: number)
 }
 
 /** Divides each duration, and each number of seconds that an age is compared with, by `speed`. */
-function shippedRules(speed: number): object {
+export function shippedRules(speed: number): object {
   const text = readFileSync(`${deployFolder}/prometheus/rules.yaml`, 'utf8')
     .replace(/\b(\d+)([smh])\b/g, (_, count, unit) => `${(count * UNIT_MS[unit]!) / speed}ms`)
     .replace(/(?<=[>=*] )(300|900|3600|7200)\b/g, (seconds) => `${Number(seconds) / speed}`)

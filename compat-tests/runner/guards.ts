@@ -170,6 +170,12 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
     'src/mirror/',
     ...own('operations/prometheus.ts'),
   ],
+  'alerts-nodes': [
+    ...broker('metrics/'),
+    'src/launch/',
+    'deploy/helm/ottla/files/rules.yaml',
+    ...own('alerts/node-', 'alerts/faults.cjs', 'operations/prometheus.ts'),
+  ],
   remedies: NOTICES,
   exporter: [
     ...broker('metrics/'),

@@ -846,6 +846,18 @@ const whole: readonly Suite[] = [
     },
   },
   {
+    name: 'alerts-nodes',
+    what: 'each alert on nodes, from nodes that have its fault',
+    limitMs: minutes(10),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      prometheus()
+      return typescript('alerts/node-alerts.ts')
+    },
+  },
+  {
     name: 'exporter',
     what: "the manual's scrapes for the dashboards of kafka_exporter",
     limitMs: minutes(5),
