@@ -8,7 +8,14 @@ export type Timer = [time: number, key: string, ...rest: unknown[]]
 
 /** A line of input or stored state that is not a row. See docs/formats/query-state-format.md. */
 export type Event<State = unknown, Of = Timer> =
-  | [kind: 'clock', nowMs: number, ttlMs: number, keepsEmpty?: boolean, isByEntry?: boolean]
+  | [
+      kind: 'clock',
+      nowMs: number,
+      ttlMs: number,
+      keepsEmpty?: boolean,
+      isByEntry?: boolean,
+      hasDelay?: boolean,
+    ]
   | [kind: 'watermark', watermark: number]
   | [kind: 'key', key: string, state: State]
   | [kind: 'used', name: string, usedMs: number]
@@ -37,7 +44,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
   protected readonly timers: SortedList<Of> = emptyList()
   /** Whether a group stays after its last row is taken back, as the last clock event has said. */
   protected keepsEmpty = false
-  /** Whether the lines are of format 15 or later. Older ones are replayed by their own rules. */
+  /** Whether a row at the watermark is in time: from format 15, if the watermark has no delay. */
   protected takesEqualTimes = false
   /** When each key or entry was last written, the oldest first. Only a time to live fills it. */
   readonly #usedMs = new NameMap<number>()
@@ -124,7 +131,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
     else if (event[0] === 'timer') insert(this.timers, event[1])
     else if (event[0] === 'clock') {
       this.keepsEmpty = event[3] === true
-      this.takesEqualTimes = event[4] !== undefined
+      this.takesEqualTimes = event[4] !== undefined && event[5] !== true
       this.#follow(event[4] === true)
       this.#expire(event[1], this.expires ? event[2] : 0)
     } else {

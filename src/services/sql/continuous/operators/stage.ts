@@ -23,6 +23,14 @@ export const GROWTH = 12
 /** A row with the weight 0, which creates the group of an aggregate without GROUP BY. */
 const NO_ROW = Buffer.from('0\t0\t-1\t0\t0\t0\t\t\n')
 
+/** They are stored with the input, so that a replay obeys those of that time. */
+interface StageRules {
+  readonly ttlMs: number
+  readonly isByEntry: boolean
+  /** Whether the watermarks stay behind the newest time, so that equal times are ahead of them. */
+  readonly hasDelay: boolean
+}
+
 /** A running operator, with its waiting input, its stored state and the table of its output. */
 export class Stage {
   readonly plan: PlannedOperator
@@ -85,14 +93,15 @@ export class Stage {
   /** Processes the rows that were collected, and then advances the operator's watermark. */
   async run(
     nowMs: number,
-    ttl: { readonly ms: number; readonly isByEntry: boolean },
+    { ttlMs, isByEntry, hasDelay }: StageRules,
     watermark: number,
     downstream: Downstream,
   ): Promise<void> {
     const { operator } = this
     const needsRow = () => downstream.isCaughtUp && this.lacksRow
     if (this.#input.isEmpty && watermark <= operator.watermark && !needsRow()) return
-    const clock: Event = ['clock', nowMs, this.#isTotal ? 0 : ttl.ms, this.#isTotal, ttl.isByEntry]
+    const isTotal = this.#isTotal
+    const clock: Event = ['clock', nowMs, isTotal ? 0 : ttlMs, isTotal, isByEntry, hasDelay]
     const passOn = async () => {
       const rows = operator.output.take()
       if (rows.length > 0) await this.#output.show(rows, () => downstream.read(this))

@@ -151,11 +151,13 @@ export class OperatorChain {
         context.checkMemory()
       },
     }
+    const isByEntry = context.expiresEntries
+    const hasDelay = [...statement.streams].every(({ watermark }) => watermark?.delayMs !== 0)
     const late: RecordPosition[] = []
     for (const isAfter of [false, true]) {
       for (const stage of this.stages.filter(({ plan }) => isAfterWindows(plan) === isAfter)) {
-        const ttl = { ms: this.#ttlMsOf(stage.plan), isByEntry: context.expiresEntries }
-        await stage.run(nowMs, ttl, this.#watermarkOf(stage, to), downstream)
+        const rules = { ttlMs: this.#ttlMsOf(stage.plan), isByEntry, hasDelay }
+        await stage.run(nowMs, rules, this.#watermarkOf(stage, to), downstream)
         for (const { slot, offset } of stage.operator.output.late.splice(0))
           late.push([slot, offset])
       }

@@ -271,6 +271,17 @@ it.each([
   expect(await valuesIn(client)).toEqual(expected)
 })
 
+it('a record at a watermark with a delay is late for OVER, as in Flink', async () => {
+  const client = await clusterWith({ t: 1 })
+  await send(client, 't', at(5_000, 5_000, 4_001, 4_000, 9_000))
+  const run = started(
+    client,
+    `CREATE TABLE t (ts TIMESTAMP(3), WATERMARK FOR ts AS ts - INTERVAL '1' SECOND);
+    INSERT INTO out SELECT COUNT(*) OVER (ORDER BY ts ROWS UNBOUNDED PRECEDING) FROM t`,
+  )
+  expect(await run.until(({ written }) => written >= 3)).toMatchObject({ late: 1, written: 3 })
+})
+
 it('PROCTIME() in a view is the time of a window', async () => {
   const client = await clusterWith({ t: 1 })
   await store(client, [recordOf('t', { n: 1 }), recordOf('t', { n: 2 })])
