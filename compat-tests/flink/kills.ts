@@ -70,6 +70,7 @@ export async function compareAfterKills(
       if (victim !== 'another node') killed.add(worker.pid)
       await Promise.all([sent, kill(cluster, worker, victim, random)])
     }
+    await topics.send([payments.lastCard])
     await check('restart', `workers were killed (seed ${seed})`, async () => ok(killed.size >= 2))
     for (const [query, flinks] of expected) {
       await check('restart', `${query.what}, after ${kills} kills (seed ${seed})`, async () => {

@@ -26,6 +26,8 @@ export interface Payments {
   readonly later: readonly TextRecord[]
   /** The compacted topic, whose cards change their country, go and come back. */
   readonly cards: readonly TextRecord[]
+  /** Moves its watermark past all payments, which wait for that unless the table is bounded. */
+  readonly lastCard: TextRecord
 }
 
 /** Rows with these cards only tell how far a query has got. */
@@ -80,6 +82,7 @@ export function paymentsOf(seed: number): Payments {
     early: phase(1, inTime),
     later: phase(2, forClosed),
     cards: versions(random),
+    lastCard: version('push-2', START_MS + 8 * PAUSE_MS, 'DE'),
   }
 }
 
@@ -95,11 +98,12 @@ function written(ms: number, random: SeededRandom): string | number {
   ])
 }
 
+function version(key: string, timestampMs: number, country: string | null): TextRecord {
+  const value = country && JSON.stringify({ card: key, country })
+  return { topic: 'cards', partition: 0, key, value, timestampMs }
+}
+
 function versions(random: SeededRandom): TextRecord[] {
-  const version = (key: string, timestampMs: number, country: string | null) => {
-    const value = country && JSON.stringify({ card: key, country })
-    return { topic: 'cards', partition: 0, key, value, timestampMs }
-  }
   const changes = Array.from({ length: 60 }, (_, index) => {
     const [card, ms] = [`card-${random.below(CARDS - 1)}`, START_MS + (index - 10) * 15_000]
     const change = version(card, ms, random.pick(['DE', 'FR', 'NP', 'US']))
