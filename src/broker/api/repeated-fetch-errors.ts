@@ -11,7 +11,7 @@ const PAUSES = { firstMs: 2, longestMs: 5_000 }
 /** The longest pause for an error that may pass by itself: Kafka's default of `retry.backoff.ms`. */
 const PASSING_MS = 100
 /** The errors that last until an operator changes an ACL. */
-const LASTING: ReadonlySet<ErrorCode> = new Set([
+const LASTING: ReadonlySet<number> = new Set([
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   ErrorCode.GROUP_AUTHORIZATION_FAILED,
 ])
@@ -73,11 +73,11 @@ function longestPauseOf({ errorCode = ErrorCode.NONE, responses }: Fetched): num
   return longestMs
 }
 
-function isDamaged({ errorCode }: { readonly errorCode: ErrorCode }): boolean {
+function isDamaged({ errorCode }: { readonly errorCode: number }): boolean {
   return errorCode === ErrorCode.CORRUPT_MESSAGE
 }
 
-function pauseFor(errorCode: ErrorCode): number {
+function pauseFor(errorCode: number): number {
   if (errorCode === ErrorCode.NONE) return 0
   return LASTING.has(errorCode) ? PAUSES.longestMs : PASSING_MS
 }
