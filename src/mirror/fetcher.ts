@@ -125,7 +125,7 @@ export class Fetcher {
     for (const [tracked, otherFrom] of verdicts) {
       if (otherFrom === undefined) tracked.comparedOn = connection
       else {
-        const reason = `the source has other records than the copy at offset ${otherFrom}, as after a restore`
+        const reason = `the source has other records than the copy at offset ${otherFrom}, as after a restore or a loss`
         this.#obstructed(tracked, { lasting: reason })
       }
     }

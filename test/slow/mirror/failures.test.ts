@@ -95,11 +95,11 @@ describe('a mirror between clusters of three', () => {
 
 describe('a source that loses records', () => {
   it.each([
-    ['stays shorter', []],
-    ['grows past the copy', ['x', 'y', 'z']],
+    ['stays shorter', [], 'truncated at the source to offset 1'],
+    ['grows past the copy', ['x', 'y', 'z'], 'other records than the copy at offset 1'],
   ])(
     'and %s makes the copy fail',
-    async (_, later) => {
+    async (_, later, message) => {
       const [source, copy] = await Promise.all([
         clusterOf('source-of-the-mirror-a', 1, { 'ottla.flush.policy': 'os' }),
         clusterOf('copy-of-the-mirror-aaa', 1),
@@ -121,7 +121,7 @@ describe('a source that loses records', () => {
       await here.start()
       await eventually(() => copy.side.mirror()).toMatchObject({
         topics: [{ state: 'failed' }],
-        problems: [{ message: expect.stringContaining('truncated at the source to offset 1') }],
+        problems: [{ message: expect.stringContaining(message) }],
       })
       expect((await copy.side.read('orders')).values).toEqual(['0:kept', '1:lost'])
       await expect(copy.side.write('orders', ['x'])).rejects.toMatchObject({
