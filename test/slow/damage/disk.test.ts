@@ -206,6 +206,8 @@ const PASSING = {
   '*.wal.damaged-N': 'is never read',
   '*.wal.cut-N': 'is never read',
   '*.log.cut-N': 'is never read',
+  'ottla-a.revoked': 'exists after a truncation; test/unit/broker/log/revocations.test.ts',
+  'ottla-b.revoked': 'is its second copy; the same test',
   '*.swap': 'exists during a swap; test/unit/broker/log/crash.test.ts',
   '*.start': 'is empty, and exists while a disk is full; test/unit/broker/log/absence.test.ts',
   'leader-epoch-ids': 'exists only in a cluster; test/unit/broker/log/epoch-ids.test.ts',

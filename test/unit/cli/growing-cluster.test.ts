@@ -54,8 +54,13 @@ async function newCluster(ofController = {}) {
         listeners: `PLAINTEXT://${HOST}:0`,
       }
       brokers[id] = await startNode({ ...own, ...voters, ...settings }, { logger, disk: disks[id] })
-      const { offset } = brokers[id].context.metadata.current
-      await expect.poll(() => image().offset).toBeGreaterThanOrEqual(offset)
+      // A start ends with the controller's answer, and a command may ask any broker in service.
+      const isInService = ({ context }: Broker, id: number) =>
+        context.metadata.current.brokers.get(id)?.fenced === false
+      const running = () => brokers.filter((_, other) => isInService(controller, other))
+      await expect
+        .poll(() => [controller, ...running()].every((node) => isInService(node, id)))
+        .toBe(true)
     },
   }
 }
