@@ -20,7 +20,7 @@ export function spreadOf(values: readonly number[]): Spread {
 }
 
 export const withCommas = (value: number): string => value.toLocaleString('en')
-export const twoDecimals = (value: number): string => value.toFixed(2)
+export const withDecimals = (value: number): string => value.toFixed(value < 10 ? 2 : 1)
 
 export function spreadText({ median, min, max }: Spread, format = withCommas): string {
   return `${format(median)} (${format(min)}–${format(max)})`

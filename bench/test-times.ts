@@ -23,7 +23,7 @@ import {
 import { startRealKafka } from '../compat-tests/servers/real-kafka.ts'
 import { built } from '../test/unit/cli/process.ts'
 import { temporaryFolder } from './measuring.ts'
-import { spreadOf, spreadText, twoDecimals } from './spread.ts'
+import { spreadOf, spreadText, withDecimals } from './spread.ts'
 
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '3' } } })
 assert.match(values.rounds, /^[1-9]\d*$/, '--rounds must be a positive integer')
@@ -133,5 +133,5 @@ printRow('seconds', ...columns.map(({ title }) => title))
 printRow('---', ...columns.map(() => '---:'))
 for (const [at, row] of ROWS.entries()) {
   const spreads = columns.map(({ rounds }) => spreadOf(rounds.map((times) => times[at]! / 1_000)))
-  printRow(row, ...spreads.map((spread) => spreadText(spread, twoDecimals)))
+  printRow(row, ...spreads.map((spread) => spreadText(spread, withDecimals)))
 }

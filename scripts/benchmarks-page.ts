@@ -7,7 +7,7 @@ import {
   type LoadResult,
   RESULTS_FILE,
 } from '../bench/kafka-results.ts'
-import { type Spread, spreadText, twoDecimals, withCommas } from '../bench/spread.ts'
+import { type Spread, spreadText, withCommas, withDecimals } from '../bench/spread.ts'
 import {
   benchmarksChart,
   boundMark,
@@ -37,9 +37,9 @@ function rateTable(loads: readonly LoadResult[]): string {
   const lines = loads.map((load) => [
     load.title,
     cell(load.sync?.rate, (rate) => withCommas(rate / 1_000)),
-    cell(load.ofLimit, twoDecimals),
+    cell(load.ofLimit, withDecimals),
     ...comparisons.map(
-      (name) => cell(load.ratios[name]?.rate, twoDecimals) + boundMark(load, name),
+      (name) => cell(load.ratios[name]?.rate, withDecimals) + boundMark(load, name),
     ),
   ])
   return table(['load', '`sync`: 1,000 records/s', "of the disk's limit", ...comparisons], lines)
@@ -53,7 +53,7 @@ function costTable(
   const lines = loads.map((load) => [
     load.title,
     cell(load.sync?.[figure]),
-    ...comparisons.map((name) => cell(load.ratios[name]?.[figure], twoDecimals)),
+    ...comparisons.map((name) => cell(load.ratios[name]?.[figure], withDecimals)),
   ])
   const filled = lines.filter(([, ...cells]) => cells.some((cell) => cell !== ''))
   return table(['load', `\`sync\`: ${unit}`, ...comparisons], filled)
