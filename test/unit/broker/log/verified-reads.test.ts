@@ -240,6 +240,25 @@ describe('batches that are sent from the file', () => {
     expect(next()).toBeUndefined()
   })
 
+  it('are verified if another segment has just been, at the same positions', async () => {
+    const { env, log, batchBytes, locate } = await written(30_000, { 'segment.bytes': '500000' })
+    env.clock.advance(1_001)
+    expect(locate()?.nextOffset).toBe(16)
+    env.disk.flipBit(SEGMENT.replace('00.log', '16.log'), 2 * batchBytes - 3, 1)
+    expect(log.locate(16, 1 << 20, log.logEndOffset)).toBeUndefined()
+  })
+
+  it('are verified if others had their place before a truncation', async () => {
+    const { env, log, batchBytes, locate } = await written(30_000)
+    env.clock.advance(1_001)
+    expect(locate()?.nextOffset).toBe(4 * COUNT)
+    await log.truncateTo(16)
+    log.append(batchOf(['y'.repeat(100_000)]), 'client', 0)
+    await log.flush()
+    env.disk.flipBit(SEGMENT, 4 * batchBytes + 1_000, 1)
+    expect(locate()).toBeUndefined()
+  })
+
   it('do not become recent by a later append', async () => {
     const { env, log, locate } = await written(30_000)
     for (let count = 0; count < 4; count++) {
