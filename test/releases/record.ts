@@ -11,6 +11,7 @@ import type { OptionTable } from '../../src/cli/parse-options.ts'
 import type { Route } from '../../src/http/router.ts'
 import { archive, extract, fileOf, RELEASES } from './archives.ts'
 import { contentOf, fill, resume } from './content.ts'
+import { defaultsOf } from './defaults.ts'
 import { DEPLOYMENTS } from './deployments.ts'
 import { complaintAbout, keysOf, openPorts, type PortName, type Surface } from './surface.ts'
 
@@ -127,6 +128,7 @@ mkdirSync(fileOf(release, ''), { recursive: true })
 const surface: Surface = {
   commands: await commands(),
   keys: await keysOf(main),
+  defaults: await defaultsOf(main),
   routes: await routes(),
   exports: exported(),
 }

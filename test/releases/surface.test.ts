@@ -1,6 +1,8 @@
+import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { built, OttlaProcess } from '../unit/cli/process.ts'
 import { RELEASES, recorded } from './archives.ts'
+import { defaultsOf, unnamedChanges } from './defaults.ts'
 import { complaintAbout, keysOf, openPorts, type PortName, type Surface } from './surface.ts'
 
 // Exports and types are checked in the installed package, by test/package.
@@ -62,5 +64,38 @@ describe.each(RELEASES)('of release %s there is still', (release) => {
 
   it.each(Object.entries(routes))('every route of the port for %s', async (port, list) => {
     for (const route of list) expect(await ports.has(port as PortName, route), route).toBe(true)
+  })
+})
+
+describe('the defaults', () => {
+  const changelog = readFileSync(new URL('../../CHANGELOG.md', import.meta.url), 'utf8')
+  const releases = RELEASES.flatMap((release) => {
+    const { defaults } = recorded<Surface>(release, 'surface')
+    return defaults === undefined ? [] : { release, defaults }
+  })
+  let present
+
+  beforeAll(async () => {
+    present = await defaultsOf(built)
+  }, 120_000)
+
+  it.each(releases)(
+    'of $release hold, or a later release names the key',
+    ({ release, defaults }) => {
+      const [later, own] = changelog.split(`Its commit is ${release}.`)
+      expect([own !== undefined, unnamedChanges(defaults, present, later!)]).toEqual([true, []])
+    },
+  )
+
+  it.each([
+    ['Topic', 'retention.ms'],
+    ['512 MiB', 'num.partitions'],
+    ['256 MiB with --memory and a service', 'ottla.mirror.fetch.max.bytes'],
+  ])('of %s are compared', (place, key) => {
+    const before = { ...present, [place]: { ...present[place], [key]: '7' } }
+    expect(unnamedChanges(before, present, '`log.retention.ms`')).toEqual([
+      expect.stringContaining(`${place}: the default of ${key} was 7, and is `),
+    ])
+    expect(unnamedChanges(before, present, `\`${key}\` is lower`)).toEqual([])
   })
 })

@@ -1,6 +1,7 @@
 import { devNull } from 'node:os'
 import { HOST } from '../host.ts'
 import { OttlaProcess } from '../unit/cli/process.ts'
+import type { Defaults } from './defaults.ts'
 
 /** What programs may rely on in a release, besides its types. */
 export interface Surface {
@@ -8,6 +9,8 @@ export interface Surface {
   readonly commands: Readonly<Record<string, string>>
   /** As `keysOf` returns them. */
   readonly keys: readonly string[]
+  /** The releases before 0.6.0 have none recorded. */
+  readonly defaults?: Defaults
   /** For each port, such as "GET /subjects/1/versions". */
   readonly routes: Readonly<Record<PortName, readonly string[]>>
   /** The names that each module of the package exports. */
@@ -16,15 +19,20 @@ export interface Surface {
 
 export type PortName = 'admin' | 'metrics' | 'registry' | 'console'
 
-/** Returns lines such as "Topic retention.ms long". */
-export async function keysOf(main: string): Promise<string[]> {
+/** Returns the keys that `ottla config keys` lists. `facts` is the text in parentheses. */
+export async function keyLinesOf(main: string) {
   const { stdout } = await new OttlaProcess(['config', 'keys'], '.', {}, main).end()
   return stdout.split(/^(?=\w+ keys$)/m).flatMap((section) => {
-    const [kind] = section.split(' ', 1)
-    return [...section.matchAll(/^ {2}(\S+) \((\w+)/gm)].map(
-      ([, key, type]) => `${kind} ${key} ${type}`,
-    )
+    const [kind = ''] = section.split(' ', 1)
+    const lines = [...section.matchAll(/^ {2}(\S+) \((.+)\)$/gm)]
+    return lines.map(([, key = '', facts = '']) => ({ kind, key, facts }))
   })
+}
+
+/** Returns lines such as "Topic retention.ms long". */
+export async function keysOf(main: string): Promise<string[]> {
+  const lines = await keyLinesOf(main)
+  return lines.map(({ kind, key, facts }) => `${kind} ${key} ${/\w+/.exec(facts)}`)
 }
 
 const UNKNOWN = '--no-such-option'

@@ -13,7 +13,7 @@ jobs:
         with: { python-version: '3.11' }
       - uses: actions/setup-java@v4
         with: { distribution: temurin, java-version: 17 }
-      - run: npm install --global ./ottla-0.7.0.tgz
+      - run: npm install --global ./ottla-0.8.0.tgz
       - run: npm install && pip install -r requirements.txt
       - run: ottla run --nodes ${{ matrix.nodes }} -- npm test
       - run: ottla run --nodes ${{ matrix.nodes }} -- pytest
