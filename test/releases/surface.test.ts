@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { built, OttlaProcess } from '../unit/cli/process.ts'
 import { RELEASES, recorded } from './archives.ts'
-import { defaultsOf, unnamedChanges } from './defaults.ts'
+import { type Defaults, defaultsOf, unnamedChanges } from './defaults.ts'
 import { complaintAbout, keysOf, openPorts, type PortName, type Surface } from './surface.ts'
 
 // Exports and types are checked in the installed package, by test/package.
@@ -73,7 +73,7 @@ describe('the defaults', () => {
     const { defaults } = recorded<Surface>(release, 'surface')
     return defaults === undefined ? [] : { release, defaults }
   })
-  let present
+  let present: Defaults
 
   beforeAll(async () => {
     present = await defaultsOf(built)
