@@ -7,9 +7,6 @@ const SHOWN_CHARACTERS = 80
 /** A line of the error of `caughtUp`, on which `toHaveCaughtUp` waits longer. */
 export const COMMITS_LATER = 'librdkafka and the Java client commit only every 5 s by default'
 
-/** Begins a line of the error of `waitForIdle`, which `not.toReceiveRecord` tells from the others. */
-export const OPEN_TRANSACTION = 'the transaction of'
-
 /** Describes the last records of a topic, one per line, for the error of a wait. */
 export function tailText(records: readonly StoredRecord[]): string {
   if (records.length === 0) return 'it is empty'

@@ -14,6 +14,7 @@ import {
 } from './consumers/consumer-text.ts'
 import type { KnownConsumers } from './consumers/known-consumers.ts'
 import type { ReadyConsumers } from './consumers/ready-consumers.ts'
+import { idleIf } from './consumers/unrest.ts'
 import type { WaitForIdleOptions } from './contract.ts'
 import { caughtUp, groupIn } from './groups.ts'
 import type { Instruments } from './instruments.ts'
@@ -67,13 +68,14 @@ export function localProbes(
       return clearIfIdle(view, instruments, options, allowed)
     },
 
-    async idle(options) {
-      const { isIdle } = await import('./consumers/idle.ts')
+    async unrest(options) {
+      const { unrestOf } = await import('./consumers/idle.ts')
       await records.produced()
       await ready.ofNewcomers()
       view.requireOpen()
-      const result = await isIdle(view, instruments, options)
-      const unread = result === true ? unreadWarning(view, consumers, options) : undefined
+      const result = await unrestOf(view, instruments, options)
+      const isIdle = idleIf(result) === true
+      const unread = isIdle ? unreadWarning(view, consumers, options) : undefined
       if (unread !== undefined && unread !== lastUnread) warn(unread)
       lastUnread = unread
       return result

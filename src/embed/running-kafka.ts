@@ -49,6 +49,7 @@ import { addressesOf, envOf } from './service-options.ts'
 import { CLOCK, checkingCalls, SUBSCRIPTIONS } from './signatures.ts'
 import { type Subscriptions, subscriptionsAt } from './subscriptions.ts'
 import { allServed, createTopics } from './topics.ts'
+import { WAIT_FOR_REST, type WaitForRest } from './wait-for-rest.ts'
 import { type Probes, Waits } from './waits.ts'
 
 /** How long a reset or a restore waits for the services. */
@@ -313,6 +314,10 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
 
   waitForIdle(options?: WaitForIdleOptions): Promise<void> {
     return this.#waits.forIdle(options)
+  }
+
+  [WAIT_FOR_REST](...given: Parameters<WaitForRest>): Promise<void> {
+    return this.#waits.forRest(...given)
   }
 
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void> {

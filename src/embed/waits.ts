@@ -1,6 +1,7 @@
 import type { Clock } from '../env/env.ts'
 import { pause } from '../env/pause.ts'
 import { DEFAULT_TIMEOUT_MS, NotYet, type Probe, until } from '../env/until.ts'
+import { idleIf, type Unrest } from './consumers/unrest.ts'
 import { QUIET_MS } from './consumers/verdicts.ts'
 import type {
   ClearRecordsOptions,
@@ -13,6 +14,7 @@ import type {
   WaitOptions,
 } from './contract.ts'
 import type { Reading } from './records/record-reader.ts'
+import { type WaitForRest, waitForRest } from './wait-for-rest.ts'
 
 export interface TopicState {
   readonly records: readonly StoredRecord[]
@@ -31,7 +33,7 @@ export interface Probes {
     partition: number | undefined,
     options?: WaitForConsumerOptions,
   ): Promise<true | NotYet>
-  idle(options: WaitForIdleOptions): Promise<true | NotYet>
+  unrest(options: WaitForIdleOptions): Promise<Unrest>
   /** Removes the records, unless a client still has work to do, or one is outside `allowed`. */
   clear(options: ClearRecordsOptions, allowed?: readonly string[]): Promise<true | NotYet>
 }
@@ -90,28 +92,36 @@ export class Waits {
   }
 
   async forIdle(options: WaitForIdleOptions = {}): Promise<void> {
-    await this.#afterQuiet(options.quietMs ?? QUIET_MS, options, () => this.#probes.idle(options))
+    const probe = async () => idleIf(await this.#probes.unrest(options))
+    await this.#afterQuiet(options.quietMs ?? QUIET_MS, options, probe)
   }
+
+  readonly forRest: WaitForRest = (...given) =>
+    waitForRest({ clock: this.#clock, unrest: this.#probes.unrest }, ...given)
 
   /** A probe looks back over the quiet time, so the first one follows the call by that much. */
   async #afterQuiet(quietMs: number, options: WaitOptions, probe: Probe<true>): Promise<void> {
     const { timeoutMs = quietMs + DEFAULT_TIMEOUT_MS } = options
-    const quiet = quietMs > 0 ? pause(this.#clock, quietMs) : undefined
-    const afterQuiet = async () => {
-      await quiet
-      return probe()
+    const startMs = this.#clock.monotonicMs()
+    if (quietMs > 0) {
+      this.#running.set(probe, new NotYet(`it needs ${quietMs} ms of quiet`))
+      await pause(this.#clock, quietMs)
     }
-    if (quiet) this.#running.set(afterQuiet, new NotYet(`it needs ${quietMs} ms of quiet`))
-    await this.#until(timeoutMs, afterQuiet)
+    await this.#until(Math.max(timeoutMs, quietMs), probe, startMs)
   }
 
-  async #until<Value>(timeoutMs: number | undefined, probe: Probe<Value>): Promise<Value> {
+  async #until<Value>(
+    timeoutMs: number | undefined,
+    probe: Probe<Value>,
+    startMs?: number,
+  ): Promise<Value> {
     try {
-      return await until<Value>(this.#clock, timeoutMs, async () => {
+      const noting = async () => {
         const found = await probe()
         if (found instanceof NotYet) this.#running.set(probe, found)
         return found
-      })
+      }
+      return await until<Value>(this.#clock, timeoutMs, noting, startMs)
     } finally {
       this.#running.delete(probe)
     }

@@ -34,13 +34,17 @@ export async function poll<Value>(
   }
 }
 
-/** Like `poll`, but rejects after the timeout, with the complaint and the `code` ETIMEDOUT. */
+/**
+ * Like `poll`, but rejects after the timeout, with the complaint and the `code` ETIMEDOUT. The
+ * timeout counts from `startMs` on the monotonic clock.
+ */
 export async function until<Value>(
   clock: Clock,
   timeoutMs: number = DEFAULT_TIMEOUT_MS,
   probe: Probe<Value>,
+  startMs = clock.monotonicMs(),
 ): Promise<Value> {
-  const found = await poll(clock, timeoutMs, probe)
+  const found = await poll(clock, startMs + timeoutMs - clock.monotonicMs(), probe)
   if (!(found instanceof NotYet)) return found
   const error = new Error(`after ${timeoutMs} ms: ${found.complaint()}`)
   throw Object.defineProperty(error, 'code', { value: 'ETIMEDOUT' })

@@ -100,11 +100,14 @@ function noteFetched(known: KnownConsumers, position: FetchPosition, endOffset: 
   const isOwner = (it: KnownMember) =>
     it.client.id === clientId && it.assigned.has(name) && known.mayRun(it)
   for (const group of known.groups.values()) {
-    if (!group.find(isOwner)) continue
+    const owner = group.find(isOwner)
+    if (owner === undefined) continue
     // Some clients look up the end of a partition, and then start before it.
     if (firstOffset < (group.startedAt.get(name) ?? 0)) group.startedAt.delete(name)
-    const delivery = { position, topicId, clientId, firstOffset, endOffset }
-    if (position.isOfGroup) group.noteDelivery(name, delivery)
+    if (!position.isOfGroup) continue
+    const fetchesAfterHandler = owner.showsEndBy === 'commit and fetch'
+    const records = { topicId, firstOffset, endOffset, atMs: known.nowMs }
+    group.noteDelivery(name, { position, clientId, fetchesAfterHandler, ...records })
   }
 }
 
@@ -120,7 +123,8 @@ function noteAcquired(
       const { firstOffset } = acquiredRecords[0] ?? {}
       if (firstOffset === undefined) continue
       const endOffset = (acquiredRecords.at(-1)?.lastOffset ?? firstOffset) + 1
-      const delivery = { topicId, clientId: clientId ?? '', firstOffset, endOffset }
+      const records = { topicId, firstOffset, endOffset, atMs: known.nowMs }
+      const delivery = { clientId: clientId ?? '', fetchesAfterHandler: false, ...records }
       known.groups.get(groupId)?.noteDelivery(partitionName(topic, partitionIndex), delivery)
     }
   }

@@ -8,18 +8,19 @@ import { committedOffsets, coordinatorOf } from '../groups.ts'
 import { RecordReader } from '../records/record-reader.ts'
 import { ignoreText } from './consumer-text.ts'
 import { isIgnored, type KnownConsumers, type KnownGroup } from './known-consumers.ts'
+import type { GoneConsumer } from './unrest.ts'
 
 /**
- * Returns a line for each partition of which a group has got a record that it will not finish: its
+ * Returns an entry for each partition of which a group has got a record that it will not finish: its
  * members have gone, or have come back and started behind that record.
  */
-export async function goneLines(
+export async function goneConsumers(
   view: ClusterView,
   known: KnownConsumers,
   sources: ReadonlyMap<string, Source>,
   { ignore, waitForCommits }: WaitForIdleOptions,
-): Promise<string[]> {
-  const lines: string[] = []
+): Promise<GoneConsumer[]> {
+  const found: GoneConsumer[] = []
   for (const group of [...known.groups.values()]) {
     const { groupId, members, startedAt } = group
     const running = [...members].filter((it) => known.mayRun(it))
@@ -34,18 +35,18 @@ export async function goneLines(
     if (left.length === 0) continue
     const subject = `group ${shortLine(groupId)}`
     const finished = await finishedOffsets(view, group)
-    if (finished === undefined) lines.push(`${subject} has no coordinator`)
+    if (finished === undefined) found.push({ line: `${subject} has no coordinator` })
     for (const { name, source, got } of finished ? left : []) {
       const { replica } = source
       const offset = Math.max(finished?.get(name) ?? 0, got.firstOffset, replica.log.logStartOffset)
       const endOffset = Math.min(got.endOffset, source.endOffset)
       if (!(await new RecordReader(view).hasRecordFrom({ replica, endOffset }, offset))) continue
-      lines.push(
-        `a consumer of ${subject} has gone without finishing ${name}, at offset ${offset}. Its handler may have thrown. If the test means that, pass ${ignoreText(groupId)}.`,
-      )
+      const line = `a consumer of ${subject} has gone without finishing ${name}, at offset ${offset}. Its handler may have thrown. If the test means that, pass ${ignoreText(groupId)}.`
+      const hasHandled = got.fetchesAfterHandler && got.position?.hasGotRecords === false
+      found.push({ line, hasHandled, agoMs: known.nowMs - got.atMs })
     }
   }
-  return lines
+  return found
 }
 
 /** Resolves to the committed offsets, or to the start offsets of a share group (KIP-932). */

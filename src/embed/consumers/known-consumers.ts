@@ -106,6 +106,10 @@ export interface Delivery {
   readonly clientId: string
   readonly firstOffset: number
   readonly endOffset: number
+  /** When it has got the last of them. */
+  readonly atMs: number
+  /** True if its library fetches again only when the handler has ended. */
+  readonly fetchesAfterHandler: boolean
   /** Where the last of them were fetched. A share group has no position. */
   readonly position?: FetchPosition
 }

@@ -6,7 +6,7 @@ import { unlessRefused } from '../../broker/group/unless-refused.ts'
 import { NotYet } from '../../env/until.ts'
 import type { ClusterView, Source } from '../cluster-view.ts'
 import type { ClearRecordsOptions } from '../contract.ts'
-import { OPEN_TRANSACTION, shortLine } from '../failure-text.ts'
+import { shortLine } from '../failure-text.ts'
 import { committedOffsets, coordinatorOf } from '../groups.ts'
 import type { Instruments } from '../instruments.ts'
 import { RecordReader } from '../records/record-reader.ts'
@@ -66,8 +66,8 @@ export class UnfinishedWork {
     this.#positions = groupBy(this.#known.allPositions.filter(isCurrent), ({ name }) => name)
   }
 
-  /** Resolves to a line for each piece of work. Writes count only for the topics in `cleared`. */
-  async describe(cleared: ReadonlySet<string>): Promise<string[]> {
+  /** Resolves to a line for each piece of work. */
+  async describe(): Promise<string[]> {
     const ofGroups = [...groupBy(this.#members, (it) => it.group)].map((it) => this.#ofGroup(...it))
     const lines = (await Promise.all([...ofGroups, this.#ofCoordinators()])).flat()
     if (lines.length === 0) lines.push(...this.#doubts)
@@ -75,8 +75,7 @@ export class UnfinishedWork {
     // What is known of a group says more than the position of its member.
     const unnamed = lines.length === 0 ? positions : positions.filter((it) => !it.isOfGroup)
     lines.push(...this.#ofPollers())
-    const all = [...lines, ...unnamed.flatMap((it) => this.#ofPosition(it) ?? [])]
-    return all.length > 0 ? all : this.#ofRecentActivity(cleared)
+    return [...lines, ...unnamed.flatMap((it) => this.#ofPosition(it) ?? [])]
   }
 
   #isIgnored(name: string): boolean {
@@ -203,7 +202,7 @@ export class UnfinishedWork {
         return name === undefined || this.#isIgnored(name) ? [] : this.#ofShare(groups, groupId)
       })
       return [
-        ...open.map((it) => `${OPEN_TRANSACTION} ${shortLine(it.transactionalId)} is open`),
+        ...open.map((it) => `the transaction of ${shortLine(it.transactionalId)} is open`),
         ...(await Promise.all(webhooks)).flat(),
       ]
     })
@@ -241,7 +240,8 @@ export class UnfinishedWork {
     return `${stoppedText(subject, name)}. It counts as finished after quietMs.`
   }
 
-  #ofRecentActivity(cleared: ReadonlySet<string>): string[] {
+  /** Describes what has happened within the quiet time, which `describe` must have found before. */
+  recentActivity(cleared: ReadonlySet<string>): string[] {
     const { nowMs, writes, workedAtMs } = this.#known
     const { quietMs = this.#isClearing ? this.#quietMs : QUIET_MS, topics } = this.#options
     const remedy = this.#isClearing ? 'keep that topic' : 'name the others in the option topics'

@@ -6,7 +6,7 @@ import { warn } from '../../env/node/warning.ts'
 import { NotYet } from '../../env/until.ts'
 import type { ClusterView, Source } from '../cluster-view.ts'
 import { SHOWN_LINES } from '../consumers/consumer-text.ts'
-import { goneLines } from '../consumers/gone-consumers.ts'
+import { goneConsumers } from '../consumers/gone-consumers.ts'
 import { isIgnored, type KnownConsumers, type TopicFilter } from '../consumers/known-consumers.ts'
 import { UnfinishedWork } from '../consumers/unfinished-work.ts'
 import type { ClearRecordsOptions } from '../contract.ts'
@@ -45,13 +45,15 @@ export async function clearIfIdle(
   )
   if (added !== undefined) return notYet(`a write to ${added.replica.topic} is under way`)
   const work = new UnfinishedWork(view, instruments, sources, options, 'clearRecords')
-  const lines = await work.describe(topics)
+  const unfinished = await work.describe()
+  const lines = unfinished.length > 0 ? unfinished : work.recentActivity(topics)
   if (lines.length > 0) return notYet(...lines.slice(0, SHOWN_LINES))
-  const gone = await goneLines(view, instruments.consumers, filledIn(chosen), options)
+  const gone = await goneConsumers(view, instruments.consumers, filledIn(chosen), options)
   // A handler may have handed its work on to a service that was looked at before it.
   const handedOn = writeUnderWay(all)
   if (handedOn !== undefined) return notYet(handedOn)
-  for (const line of gone.slice(0, SHOWN_LINES)) warn(`clearRecords removes records, but ${line}`)
+  for (const { line } of gone.slice(0, SHOWN_LINES))
+    warn(`clearRecords removes records, but ${line}`)
   const outcome = await orKafkaError(Promise.all(chosen.map(removeRecords)))
   if (outcome instanceof KafkaError) return notYet(`a replica has kept them: ${outcome.message}`)
   const moved = await orKafkaError(moveOffsets(view, instruments.consumers, chosen, options))

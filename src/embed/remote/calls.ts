@@ -4,6 +4,7 @@ import { hostPort } from '../../base/host-port.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import { NotYet } from '../../env/until.ts'
 import { listenerForUsers } from '../../launch/access-rule.ts'
+import { idleIf } from '../consumers/unrest.ts'
 import type {
   ActiveFault,
   ClearRecordsOptions,
@@ -20,7 +21,7 @@ import { tagged, untagged } from './tagged-json.ts'
 import { type TestWorker, TestWorkers } from './test-workers.ts'
 
 const MAX_FAULTS = 10_000
-const FEATURES: Features = { knowsWorkers: true, knowsIdle: true }
+const FEATURES: Features = { knowsWorkers: true, knowsIdle: true, knowsUnrest: true }
 
 /** The rules that callers have added to each broker, by ids that no reset repeats. */
 const addedFaults = new WeakMap<EmbeddedKafka, Map<number, ActiveFault>>()
@@ -32,6 +33,8 @@ export interface Features {
   readonly knowsWorkers?: true
   /** Release 0.6.0 lacks `probes.idle`. */
   readonly knowsIdle?: true
+  /** Release 0.7.0 lacks `probes.unrest`. */
+  readonly knowsUnrest?: true
 }
 
 export type Calls = ReturnType<typeof callsOf>
@@ -85,8 +88,9 @@ function callsOf(kafka: EmbeddedKafka) {
       orComplaint(await probes.caughtUp(...given)),
     'probes.consumer': async (...given: Parameters<Probes['consumer']>) =>
       orComplaint(await probes.consumer(...given)),
-    'probes.idle': async (...given: Parameters<Probes['idle']>) =>
-      orComplaint(await probes.idle(...given)),
+    'probes.idle': async (...given: Parameters<Probes['unrest']>) =>
+      orComplaint(idleIf(await probes.unrest(...given))),
+    'probes.unrest': probes.unrest,
     'probes.clear': async (...given: Parameters<Probes['clear']>) =>
       orComplaint(await probes.clear(...given)),
     'clock.now': clock.now,

@@ -10,6 +10,7 @@ import { requireWellFormed } from '../faults/rule-fields.ts'
 import { bytesOf, withPlainDataEncoded } from '../records/new-records.ts'
 import { DecodedRecord } from '../records/stored-record.ts'
 import { ACTIVE_FAULT, CLOCK, CONTROLS, checkingCalls, FAULTS, RECORDER } from '../signatures.ts'
+import { WAIT_FOR_REST, type WaitForRest } from '../wait-for-rest.ts'
 import { type Probes, Waits } from '../waits.ts'
 import { AdminClient } from './admin-client.ts'
 import type { Features } from './calls.ts'
@@ -72,7 +73,8 @@ function recordsOf(
   admin: AdminClient,
   waits: Waits,
   worker: OwnWorker | undefined,
-): Pick<Connected, 'clearRecords' | 'waitForIdle' | 'produce' | 'records' | 'get' | 'history'> {
+): Pick<Connected, 'clearRecords' | 'waitForIdle' | 'produce' | 'records' | 'get' | 'history'> &
+  Record<typeof WAIT_FOR_REST, WaitForRest> {
   const keyOf = (key: unknown, options?: Api.GetOptions) =>
     options?.keySchema ? key : bytesOf(key)
   // Records are stored in the order of the calls, even if the test does not await them.
@@ -88,6 +90,7 @@ function recordsOf(
     },
     clearRecords: (options) => keptAlive(produced.then(() => waits.clearRecords(options))),
     waitForIdle: (options) => keptAlive(produced.then(() => waits.forIdle(options))),
+    [WAIT_FOR_REST]: (...given) => keptAlive(produced.then(() => waits.forRest(...given))),
     records: async (...given) => (await admin.call('records', ...given)).map(DecodedRecord.ofSent),
     async get(topic, key, options) {
       const record = await admin.call('get', topic, keyOf(key, options), options)
@@ -117,10 +120,12 @@ function probesOf(admin: AdminClient, worker: OwnWorker | undefined, features: F
       requireNew(options, 'ignore', 'waitForFetch')
       return orNotYet(await admin.call('probes.consumer', topic, partition, options))
     },
-    async idle(options) {
-      if (features.knowsIdle) return orNotYet(await admin.call('probes.idle', options))
-      warn('waitForIdle has only waited for quietMs, since the broker is older than Ottla 0.7')
-      return true
+    async unrest(options) {
+      if (features.knowsUnrest) return admin.call('probes.unrest', options)
+      const idle = !features.knowsIdle || (await admin.call('probes.idle', options))
+      if (!features.knowsIdle)
+        warn('waitForIdle has only waited for quietMs, since the broker is older than Ottla 0.7')
+      return { gone: [], unfinished: idle === true ? [] : idle.split('\n').slice(1), recent: [] }
     },
     async clear(options) {
       requireNew(options, 'topics')

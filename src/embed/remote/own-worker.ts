@@ -1,5 +1,6 @@
 import { NodeClock } from '../../env/node/clock.ts'
 import { isSameProcessAlive, ownIdentity } from '../../env/node/directory-lock.ts'
+import { ancestorsAndDescendants } from '../../env/node/process-tree.ts'
 import { environmentVariables } from '../../env/node/variables.ts'
 import { NotYet, poll } from '../../env/until.ts'
 import type { ClearRecordsOptions } from '../contract.ts'
@@ -36,7 +37,8 @@ export class OwnWorker {
     const identity = ownIdentity()
     // The number only tells the threads of a process apart, since each runner has a worker 1.
     const name = `${variable ? `${variable}=${variables[variable]} in ` : ''}process ${identity.pid}`
-    return new OwnWorker(admin, name, await admin.call('workers.join', { name, identity }))
+    const id = await admin.call('workers.join', { name, identity, parent: process.ppid })
+    return new OwnWorker(admin, name, id)
   }
 
   constructor(admin: AdminClient, name: string, id: number) {
@@ -59,18 +61,21 @@ export class OwnWorker {
   async requireAlone(call: string, options: ClearRecordsOptions = {}): Promise<string[]> {
     await this.use(options.topics ?? [])
     const isNamesake = ({ name }: Rival) => numberIn(name) === numberIn(this.#name)
-    // The broker may be in a container, where it cannot see the processes of the tests.
-    const isAlive = ({ identity }: Rival) => isSameProcessAlive(identity)
     const look = () => this.#admin.call('workers.rivals', this.#name, options)
     let found = await look()
     const namesakes = found.rivals.filter(isNamesake)
+    // A process that a test starts inherits the worker's number, and belongs to that worker.
+    const own = namesakes.length > 0 ? await ancestorsAndDescendants() : new Set()
+    const isOwn = (it: Rival) => own.has(it.identity.pid) || it.parent === process.pid
+    // The broker may be in a container, where it cannot see the processes of the tests.
+    const isOther = (it: Rival) => isSameProcessAlive(it.identity) && !(isNamesake(it) && isOwn(it))
     if (namesakes.length > 0) {
-      await poll(new NodeClock(), ENDING_MS, () => !namesakes.some(isAlive) || new NotYet(''))
+      await poll(new NodeClock(), ENDING_MS, () => !namesakes.some(isOther) || new NotYet(''))
       // A file inherits the topics of those that ran before it.
-      await this.use(namesakes.flatMap((it) => (isAlive(it) ? [] : (it.used ?? []))))
+      await this.use(namesakes.flatMap((it) => (isOther(it) ? [] : (it.used ?? []))))
       found = await look()
     }
-    const rival = found.rivals.find(isAlive)
+    const rival = found.rivals.find(isOther)
     if (rival === undefined) return found.filled
     const verb = rival.isSure ? 'uses' : 'may use'
     throw new Error(

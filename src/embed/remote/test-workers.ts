@@ -9,6 +9,8 @@ export interface TestWorker {
   /** Such as `VITEST_POOL_ID=1 in process 70`. Release 0.6.0 sends only the number. */
   readonly name: string
   readonly identity: Identity
+  /** The id of its parent process, which Windows tells no other process. Release 0.7.0 lacks this. */
+  readonly parent?: number
 }
 
 /** Another worker whose records may be in a topic. */

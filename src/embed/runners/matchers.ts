@@ -1,14 +1,12 @@
 import type {
   BrokerControls,
-  IdleWait,
   StoredRecord,
   WaitForIdleOptions,
   WaitForRecordsOptions,
   WaitOptions,
 } from 'ottla'
-import { warn } from '../../env/node/warning.ts'
 import { ANYTHING, objectOf, required, TEXT } from '../checked-options.ts'
-import { COMMITS_LATER, OPEN_TRANSACTION, recordLine } from '../failure-text.ts'
+import { COMMITS_LATER, recordLine } from '../failure-text.ts'
 import {
   CAUGHT_UP,
   checkedArguments,
@@ -16,10 +14,12 @@ import {
   WAIT_FOR_IDLE,
   WAIT_FOR_RECORDS,
 } from '../signatures.ts'
+import { WAIT_FOR_REST, type WaitForRest } from '../wait-for-rest.ts'
 import type { Equals } from './differences.ts'
 import { requireComparable } from './expected-fields.ts'
 import type { ExpectedRecord } from './expected-record.ts'
 import { compareRecord, nearestText } from './record-comparison.ts'
+import { type TestContext, testTimeOf } from './test-time.ts'
 import { underWay } from './unawaited.ts'
 
 export type { ExpectedRecord }
@@ -33,8 +33,9 @@ export interface BrokerMatchers {
    * Passes if the topic contains such a committed record, or receives one within `timeoutMs`
    * (default: 4 s). The failure message shows the last records, and how the nearest one differs.
    *
-   * With `not`, it awaits `waitForIdle`, and takes its options. `timeoutMs` then says how long it
-   * looks at least, and with 0 it looks only once.
+   * With `not`, it lets the application finish, as far as the test's time limit allows, and takes
+   * the options of `waitForIdle`. It fails for such a record, and for a consumer that has gone
+   * without finishing one. `timeoutMs` then says how long it looks, and with 0 it looks only once.
    */
   toReceiveRecord(
     topic: string,
@@ -59,7 +60,7 @@ declare global {
 }
 
 /** The part of Vitest's and Jest's matcher context that is used here. */
-interface MatcherContext {
+interface MatcherContext extends TestContext {
   /** Vitest leaves it undefined without `not`. */
   readonly isNot: boolean | undefined
   equals(actual: unknown, expected: unknown): boolean
@@ -86,7 +87,7 @@ const CATCHING_UP = { groupId: NAME, options: objectOf(CAUGHT_UP) }
 type Implementations = {
   [Name in keyof BrokerMatchers]: (
     this: MatcherContext,
-    broker: BrokerControls & IdleWait,
+    broker: BrokerControls,
     ...parameters: Parameters<BrokerMatchers[Name]>
   ) => Promise<Verdict>
 }
@@ -102,26 +103,28 @@ const implementations: Implementations = {
       compareRecord(equals, record, expected).differences.length === 0
     const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, count = 1, ...others } = options
     const reading = optionsIn(others, READ)
+    const within = (timeoutMs: number) =>
+      verdictOf(broker.waitForRecords(topic, { timeoutMs, count, where, ...reading }), this.isNot)
+    const checkNot = async (): Promise<Verdict> => {
+      let pass = false
+      const isFound = async () => {
+        pass ||= (await within(0)).pass
+        return pass
+      }
+      const waitForRest: WaitForRest | undefined = Reflect.get(broker, WAIT_FOR_REST)
+      if (waitForRest === undefined || options.timeoutMs === 0)
+        pass = (await within(timeoutMs)).pass
+      else {
+        const time = testTimeOf(broker, this)
+        await waitForRest.call(broker, optionsIn(options, WAIT_FOR_IDLE), time, isFound)
+      }
+      // This throws if the topic is missing or unreadable, where `not` would prove nothing.
+      await broker.records(topic, { ...reading, limit: 0 })
+      const found = await broker.waitForRecords(topic, { count: 0, where, ...reading })
+      return { pass: pass || found.length >= count, message: () => foundText(topic, found) }
+    }
     const check = async (): Promise<Verdict> => {
-      const waiting = broker.waitForRecords(topic, { timeoutMs, count, where, ...reading })
-      const watching = verdictOf(waiting, this.isNot)
-      const idle = async () => {
-        if (!this.isNot || options.timeoutMs === 0) return
-        const look = () => broker.waitForRecords(topic, { timeoutMs: 0, count, where, ...reading })
-        const isFound = async () => (await verdictOf(look(), true)).pass
-        await awaitIdle(broker, { ...optionsIn(others, WAIT_FOR_IDLE), timeoutMs }, isFound)
-      }
-      const ending = Promise.allSettled([idle()])
-      const verdict = await watching
-      if (this.isNot) {
-        const [ended] = verdict.pass ? [] : await ending
-        // This throws if the topic is missing or unreadable, where `not` would prove nothing.
-        await broker.records(topic, { ...reading, limit: 0 })
-        const found = await broker.waitForRecords(topic, { count: 0, where, ...reading })
-        const pass = verdict.pass || found.length >= count
-        if (!pass && ended?.status === 'rejected') throw ended.reason
-        return { pass, message: () => foundText(topic, found) }
-      }
+      const verdict = await within(timeoutMs)
       if (verdict.pass) return verdict
       // An error here is ignored, since the verdict's message already gives its cause.
       const looking = broker.waitForRecords(topic, { count: 0, timeoutMs: 0, ...reading })
@@ -129,7 +132,7 @@ const implementations: Implementations = {
       const nearest = nearestText(equals, look.status === 'fulfilled' ? look.value : [], expected)
       return { pass: false, message: () => `${verdict.message()}\n\n${nearest}` }
     }
-    return underWay(broker, 'toReceiveRecord', this.isNot, check())
+    return underWay(broker, 'toReceiveRecord', this.isNot, this.isNot ? checkNot() : check())
   },
 
   async toHaveCaughtUp(broker, ...given) {
@@ -198,23 +201,6 @@ function optionsIn<Given extends object, Kinds extends object>(given: Given, kin
   const entries = Object.entries(given).filter(([name]) => name in kinds)
   // The cast is safe, since only these names are left.
   return Object.fromEntries(entries) as Pick<Given, keyof Given & keyof Kinds>
-}
-
-/** A test may hold a transaction open, to show that nobody gets its records. That only warns. */
-async function awaitIdle(
-  broker: IdleWait,
-  options: WaitForIdleOptions,
-  isFound: () => Promise<boolean>,
-) {
-  if (await isFound()) return
-  const first = await verdictOf(broker.waitForIdle({ ...options, timeoutMs: TIMEOUT_MS }), true)
-  if (first.pass || (await isFound())) return
-  const [, ...reasons] = first.message().split('\n')
-  if (reasons.every((line) => line.startsWith(OPEN_TRANSACTION))) {
-    return warn(`not.toReceiveRecord has stopped waiting, although ${reasons.join(', and ')}`)
-  }
-  const timeoutMs = Math.max(COMMIT_TIMEOUT_MS, options.timeoutMs ?? 0) - TIMEOUT_MS
-  await broker.waitForIdle({ ...options, timeoutMs })
 }
 
 function foundText(topic: string, [first]: readonly StoredRecord[]): string {

@@ -90,6 +90,16 @@ function signalAll(pids: readonly number[], signal: NodeJS.Signals): void {
   }
 }
 
+/** Resolves to the ids of the processes above and below this one, if the system lists them. */
+export async function ancestorsAndDescendants(): Promise<Set<number>> {
+  const rows = await listProcesses().catch(() => [])
+  const above = new Set([process.ppid])
+  for (const pid of above) for (const row of rows) if (row.pid === pid) above.add(row.parent)
+  const below = new Set([process.pid])
+  for (const pid of below) for (const row of rows) if (row.parent === pid) below.add(row.pid)
+  return new Set([...above, ...below])
+}
+
 /** Lists all processes but those that have ended, and only wait for their parent. */
 export async function listProcesses(platform = process.platform): Promise<ProcessRow[]> {
   if (platform === 'linux') return readdirSync('/proc').flatMap(rowInProc)

@@ -142,7 +142,53 @@ it('not.toReceiveRecord only warns of a transaction that stays open', async () =
   const transaction = await producer.transaction()
   await transaction.send({ topic: 'orders', messages: [{ value: 'open' }] })
   await expect(broker.waitForIdle(AT_ONCE)).rejects.toThrow('transaction of bank is open')
-  await expect(broker).not.toReceiveRecord('orders')
-  expect(warned()).toContain('although the transaction of bank is open')
+  await expect(broker).not.toReceiveRecord('orders', {}, { timeoutMs: 100 })
+  expect(warned()).toContain('has not finished:\nthe transaction of bank is open')
   await transaction.abort()
+})
+
+describe.each([
+  ['startBroker', () => started({ topics })],
+  ['connectBroker', remote],
+])('not.toReceiveRecord of %s', (_, start) => {
+  it('fails for a consumer that has gone during the test', async () => {
+    const broker = await start()
+    await crash(broker)
+    const looking = expect(broker).not.toReceiveRecord('invoices', {}, { timeoutMs: 100 })
+    await expect(looking).rejects.toThrow(GONE)
+  })
+
+  it('fails for a record that a handler sends after the quiet time', async () => {
+    const broker = await start()
+    const consumer = await connected(clientOf(broker).consumer({ groupId: 'billing' }))
+    const bill = async () => {
+      await broker.waitForRecords('orders', { count: 2, timeoutMs: 2_500 }).catch(() => {})
+      await broker.produce('invoices', ['late'])
+    }
+    await consumer.subscribe({ topic: 'orders' })
+    await consumer.run({ eachMessage: bill })
+    await broker.waitForConsumer('orders', PATIENT)
+    await broker.produce('orders', ['gift'])
+    await expect(expect(broker).not.toReceiveRecord('invoices')).rejects.toThrow(
+      'has such a record',
+    )
+  })
+
+  it('is silent for an application that has finished, and warns of a heartbeat', async () => {
+    const [broker, warned] = [await start(), warnings()]
+    await billing(broker, { maxWaitTimeInMs: 100 })
+    await broker.produce('orders', ['gift'])
+    await expect(broker).not.toReceiveRecord('invoices')
+    expect(warned()).toBe('')
+    const looking = expect(broker).not.toReceiveRecord('invoices', { value: 'bill' })
+    await repeatedDuring(looking, () => broker.produce('invoices', ['beat']))
+    expect(warned()).toMatch(/passes after \d{4} ms, but .*\n.*still writes to invoices/)
+  })
+})
+
+it('not.toReceiveRecord warns if the time limit of its test leaves it little time', async () => {
+  const [broker, warned] = [await started(), warnings()]
+  const task = { timeout: 30_000, result: { startTime: Date.now() - 28_500 } }
+  await matchers.toReceiveRecord.call({ isNot: true, task }, broker, 'orders')
+  expect(warned()).toContain('near the time limit')
 })
