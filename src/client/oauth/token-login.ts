@@ -8,7 +8,7 @@ import { authenticate, type SaslRequests } from '../../security/sasl/sasl-client
 import { BrokerError } from '../broker-error.ts'
 import { jwtMaker, type MakeJwt } from './own-jwt.ts'
 import { extensionsOf, TokenKey, type TokenProperties, tokenFileOf } from './token-properties.ts'
-import { ProviderOutage, requestToken, type TokenWorld } from './token-request.ts'
+import { requestToken, type TokenWorld } from './token-request.ts'
 
 /** The share of a token's lifetime after which it is renewed, as in Java and librdkafka. */
 const RENEWAL_SHARE = 0.8
@@ -30,8 +30,8 @@ export class TokenLogin {
   readonly mechanism = 'OAUTHBEARER'
   readonly properties: TokenProperties
   /**
-   * While this is set, an outage of the provider uses up no time for retries. It is called for each
-   * login that the outage fails, and without an error for each new token.
+   * While this is set, an outage of the provider after the first token uses up no time for retries.
+   * It is called for each login that the outage fails, and without an error for each new token.
    */
   onOutage: ((outage: NetworkError | undefined) => void) | undefined
   /** When `onOutage` was last called. */
@@ -54,8 +54,8 @@ export class TokenLogin {
   /** Resolves to the lifetime of the session. Rejects with `KafkaError` or `NetworkError`. */
   async authenticate(world: TokenWorld, send: SaslRequests): Promise<number> {
     const token = await this.current(world).catch((error: unknown) => {
-      // Settings that have worked have no mistake, so a name that is gone is an outage too.
-      if (error instanceof (this.#issued ? NetworkError : ProviderOutage)) this.#tell(world, error)
+      // Only settings that have got a token are known to have no mistake.
+      if (this.#issued && error instanceof NetworkError) this.#tell(world, error)
       throw error
     })
     const issued = token === this.#issued?.token ? this.#issued : undefined

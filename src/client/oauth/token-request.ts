@@ -15,9 +15,6 @@ export interface IssuedToken {
   readonly lifetimeMs: number
 }
 
-/** The provider gives no token, for a reason that is no mistake in the settings. */
-export class ProviderOutage extends NetworkError {}
-
 const TIMEOUT_MS = 10_000
 const MAX_RESPONSE_BYTES = 1024 * 1024
 /** The lifetime of a token for which neither the provider nor its claims tell one. */
@@ -35,18 +32,15 @@ export async function requestToken(
 ): Promise<IssuedToken> {
   const url = new URL(properties.get(TokenKey.url) ?? '')
   const provider = `the identity provider at ${url.origin}${url.pathname}`
-  const failure = (why: string, Kind = ProviderOutage) =>
-    new Kind('ELOGIN', `${provider} gives no token: ${why}`)
-  if (http === undefined) throw failure('this client has no HTTP', NetworkError)
+  const failure = (why: string) => new NetworkError('ELOGIN', `${provider} gives no token: ${why}`)
+  if (http === undefined) throw failure('this client has no HTTP')
   const client = await http.client({ trusted: properties.get(TokenKey.trusted) })
   let response: IncomingResponse
   try {
     const limits = { timeoutMs: TIMEOUT_MS, allowsSlowBody: true, maxBytes: MAX_RESPONSE_BYTES }
     response = await client.request({ url, ...limits, ...formOf(properties, assertion) })
   } catch (error) {
-    if (!(error instanceof NetworkError)) throw error
-    const isMistake = error.code === 'ENOTFOUND' || /certificate|^TLS/i.test(error.message)
-    throw failure(error.message, isMistake ? NetworkError : ProviderOutage)
+    throw error instanceof NetworkError ? failure(error.message) : error
   } finally {
     client.close()
   }

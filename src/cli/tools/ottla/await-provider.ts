@@ -1,8 +1,8 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 
 /**
- * Makes a client wait for its identity provider without limit, unless the user has set one. Returns
- * a function that ends this.
+ * Makes a client that has had a token wait for its identity provider without limit, unless the user
+ * has set one. Returns a function that ends this.
  */
 export function awaitProvider(client: KafkaClient, say: (text: string) => void): () => void {
   const { sasl, isTimeoutGiven } = client.settings
