@@ -2,7 +2,6 @@ import { type DescribeQuorumResponseReplicaState, ErrorCode } from '#protocol'
 import type { Endpoint } from '../base/host-port.ts'
 import { CLUSTER_METADATA_TOPIC } from '../config/internal-topics.ts'
 import { NetworkError } from '../env/env.ts'
-import { within } from '../env/pause.ts'
 import { BrokerError, throwIfError } from './broker-error.ts'
 import { activeController } from './cluster-info.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -67,15 +66,12 @@ export async function describeQuorum(client: KafkaClient): Promise<Quorum> {
 }
 
 /** Resolves to whether no controller answers in time, and to false if this client may not ask. */
-export async function lacksController(
-  client: KafkaClient,
-  limitMs = client.settings.timeoutMs,
-): Promise<boolean> {
+export async function lacksController(client: KafkaClient): Promise<boolean> {
   // A broker holds the request, and all after it, while it waits for a controller.
-  const own = client.fork(undefined, limitMs)
+  const own = client.fork(undefined, client.settings.timeoutMs)
   try {
-    const answered = describeQuorum(own).then(() => false)
-    return await within(client.world.clock, limitMs, answered, () => true)
+    await describeQuorum(own)
+    return false
   } catch (error) {
     if (error instanceof BrokerError) return error.isRetriable
     if (error instanceof NetworkError) return error.code === 'ETIMEDOUT'

@@ -6,18 +6,13 @@ import { countWithNoun, nounFor } from '../../../base/plural.ts'
 import { ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient, Node } from '../../../client/kafka-client.ts'
 import { inOrder } from '../../../client/topic-partition.ts'
-import { NetworkError } from '../../../env/env.ts'
-import { within } from '../../../env/pause.ts'
 import { someNames } from './gaps.ts'
 import type { Output } from './output.ts'
 import { reasonOf } from './run-command.ts'
 
 /** Resolves to the errors by broker id. Without a controller, nobody fences a dead broker. */
-export async function unreachable(client: KafkaClient, brokers: readonly Node[], limitMs: number) {
-  const late = () => Promise.reject(new NetworkError('ETIMEDOUT', `no answer within ${limitMs} ms`))
-  const results = await Promise.allSettled(
-    brokers.map((each) => within(client.world.clock, limitMs, client.connectTo(each), late)),
-  )
+export async function unreachable(client: KafkaClient, brokers: readonly Node[]) {
+  const results = await Promise.allSettled(brokers.map((each) => client.connectTo(each)))
   return new Map<string, Error>(
     results.flatMap((it, at) =>
       it.status === 'rejected' ? [[`${brokers[at]!.id}`, it.reason]] : [],
@@ -26,13 +21,8 @@ export async function unreachable(client: KafkaClient, brokers: readonly Node[],
 }
 
 /** Names the nodes that each broker cannot reach. Kafka and releases before 0.7.0 name none. */
-export async function brokenLinks(
-  client: KafkaClient,
-  brokers: readonly Node[],
-  limitMs: number,
-): Promise<Output> {
+export async function brokenLinks(client: KafkaClient, brokers: readonly Node[]): Promise<Output> {
   const ask = async (broker: Node) => {
-    if ((await unreachable(client, [broker], limitMs)).size > 0) return []
     const resources = [
       { resourceType: ResourceType.broker, resourceName: '', configurationKeys: [] },
     ]

@@ -11,10 +11,6 @@ import { openPorts } from './open-ports.ts'
 import { facts, sections, table } from './output.ts'
 import { unverifiedTokens } from './unverified-tokens.ts'
 
-/** A node counts as cut off after this share of `default.api.timeout.ms`, which is 2 s by default. */
-const SILENCE_SHARE = 0.4
-const MIN_SILENCE_MS = 1_000
-
 export const command: ClientCommand = {
   examples: [['ottla cluster info -b kafka.example.com:9092', '']],
   commands: {
@@ -30,8 +26,7 @@ export const command: ClientCommand = {
         const { features } = await describeFeatures(client)
         const topics = await listTopics(client)
         const unfenced = brokers.filter(({ isFenced }) => !isFenced)
-        const limitMs = Math.max(SILENCE_SHARE * client.settings.timeoutMs, MIN_SILENCE_MS)
-        const connecting = unreachable(client, unfenced, limitMs)
+        const connecting = unreachable(client, unfenced)
         const reached = connecting.then((failed) =>
           unfenced.map(({ id }) => id).filter((id) => !failed.has(`${id}`)),
         )
@@ -39,8 +34,8 @@ export const command: ClientCommand = {
         const [failures, brokerIds, isLeaderless, links, differences] = await Promise.all([
           connecting,
           reached,
-          lacksController(client, limitMs),
-          brokenLinks(client, unfenced, limitMs),
+          lacksController(client),
+          brokenLinks(client, unfenced),
           differingNodes(client.fork(), reached),
         ])
         warnOfGaps(context, 'cannot reach broker', failures)
