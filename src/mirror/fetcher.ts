@@ -42,6 +42,11 @@ const BRIEF_WAIT_MS = 50
 const RETRY_MS = 500
 const REVIEW_MS = 400
 const TAILS_MS = 1_000
+/** The most copies with new records that are compared between two fetches. */
+const AWAITED_COMPARISONS = 16
+/** Copies without new records are compared last, and only so many in each such interval. */
+const QUIET_COMPARISONS = 500
+const QUIET_COMPARISON_MS = 5_000
 
 /** The errors which can mean that the leader has moved, or that the topic was recreated. */
 const MOVED: ReadonlySet<number> = new Set([
@@ -68,7 +73,10 @@ export class Fetcher {
   readonly copies = new Set<TrackedCopy>()
   readonly #client: KafkaClient
   readonly #owner: FetcherOwner
+  /** The copies that have new records, and are not fetched again until they are compared. */
+  readonly #awaitingComparison = new WeakSet<TrackedCopy>()
   #session: FetchSession | undefined
+  #quietComparisonMs: number
   #reviewedMs = Number.NEGATIVE_INFINITY
   #tailsMs = Number.NEGATIVE_INFINITY
 
@@ -76,6 +84,7 @@ export class Fetcher {
     this.node = node
     this.#client = source.fork()
     this.#owner = owner
+    this.#quietComparisonMs = source.world.clock.monotonicMs() + QUIET_COMPARISON_MS
   }
 
   /** Fetches until this fetcher has no copies left. */
@@ -106,10 +115,19 @@ export class Fetcher {
         else replicating.push(tracked.copy.whenReplicated())
       }
     }
-    if (await this.#compare(connection, due)) return
-    const isAll = due.length === this.copies.size && !this.#session?.hasResets
+    const isAwaiting = (tracked: TrackedCopy) => this.#awaitingComparison.has(tracked)
+    const ready = due.filter((tracked) => !isAwaiting(tracked))
+    const isAll = ready.length === this.copies.size && !this.#session?.hasResets
     const waitMs = isAll ? MAX_WAIT_MS : BRIEF_WAIT_MS
-    if (due.length > 0 && (await this.#fetch(connection, due, waitMs))) return
+    const hasAdvanced = ready.length > 0 && (await this.#fetch(connection, ready, waitMs))
+    const fresh = due.filter((it) => it.comparedOn !== connection && it.resumeMs <= nowMs)
+    if (fresh.some(isAwaiting)) {
+      await this.#compare(connection, fresh.filter(isAwaiting).slice(0, AWAITED_COMPARISONS))
+    } else if (nowMs >= this.#quietComparisonMs) {
+      this.#quietComparisonMs = nowMs + QUIET_COMPARISON_MS
+      await this.#compare(connection, fresh.slice(0, QUIET_COMPARISONS))
+    }
+    if (hasAdvanced) return
     // Wait before the next fetch, since a source may answer at once with nothing to send.
     const leftMs = nowMs + BRIEF_WAIT_MS - clock.monotonicMs()
     if (leftMs <= 0) return
@@ -117,20 +135,18 @@ export class Fetcher {
     else await within(clock, leftMs, Promise.race(replicating), () => undefined)
   }
 
-  /** Compares the copies that are new on this connection. Resolves to false if there are none. */
-  async #compare(connection: BrokerConnection, due: readonly TrackedCopy[]): Promise<boolean> {
-    const fresh = due.filter(({ comparedOn }) => comparedOn !== connection)
-    if (fresh.length === 0) return false
-    const verdicts = await compareLastBatches(connection, fresh, this.#owner.maxBytes())
-    for (const [tracked, otherFrom] of verdicts) {
-      if (otherFrom === undefined) tracked.comparedOn = connection
-      else {
+  async #compare(connection: BrokerConnection, copies: readonly TrackedCopy[]): Promise<void> {
+    for (const [tracked, { otherFrom, errorCode }] of await compareLastBatches(
+      connection,
+      copies,
+    )) {
+      if (otherFrom !== undefined) {
         const reason = `the source has other records than the copy at offset ${otherFrom}, as after a restore or a loss`
         this.#obstructed(tracked, { lasting: reason })
-      }
+      } else if (errorCode !== undefined) this.#refused(tracked, errorCode)
+      else tracked.comparedOn = connection
+      this.#awaitingComparison.delete(tracked)
     }
-    if (verdicts.length === 0) await pause(this.#client.world.clock, BRIEF_WAIT_MS)
-    return true
   }
 
   /** Fetches once, and appends the result. Resolves to true if a copy has advanced. */
@@ -145,16 +161,28 @@ export class Fetcher {
     const request = { maxWaitMs, minBytes: 1, maxBytes, ...session.request(due) }
     const response = await connection.requestIn(session.version, 'Fetch', request)
     if (!session.continueWith(response)) return false
+    const parts = response.responses.flatMap(({ topic, topicId, partitions }) =>
+      partitions.flatMap((fetched) => {
+        const entry = session.find(topic, topicId, fetched.partitionIndex)
+        return entry === undefined ? [] : { entry, fetched }
+      }),
+    )
+    const uncompared = parts.flatMap(({ entry: { tracked }, fetched }) =>
+      tracked.comparedOn !== connection && hasBatches(fetched) ? tracked : [],
+    )
+    for (const tracked of uncompared) {
+      tracked.succeeded()
+      this.#awaitingComparison.add(tracked)
+    }
+    await this.#compare(connection, uncompared)
     const budget = new TimeBudget(this.#client.world.clock)
     let hasAdvanced = false
-    for (const { topic, topicId, partitions } of response.responses) {
-      for (const fetched of partitions) {
-        const entry = session.find(topic, topicId, fetched.partitionIndex)
-        if (entry === undefined || entry.tracked.isDropped) continue
-        if (!(await this.#accept(entry, fetched))) session.reset(entry)
-        hasAdvanced ||= entry.tracked.copy.fetchOffset > entry.fetchOffset
-        if (budget.isOver(hasBatches(fetched))) await budget.pause()
-      }
+    for (const { entry, fetched } of parts) {
+      if (entry.tracked.isDropped) continue
+      const isUsable = entry.tracked.comparedOn === connection || !hasBatches(fetched)
+      if (!(isUsable && (await this.#accept(entry, fetched)))) session.reset(entry)
+      hasAdvanced ||= entry.tracked.copy.fetchOffset > entry.fetchOffset
+      if (budget.isOver(hasBatches(fetched))) await budget.pause()
     }
     // A throttled response omits partitions that have changed, so none may count as quiet.
     if (response.throttleTimeMs > 0) return hasAdvanced
@@ -231,8 +259,6 @@ export class Fetcher {
 
   #refused(tracked: TrackedCopy, errorCode: number): void {
     const problem = `the source answers ${errorName(errorCode)}`
-    // The comparison may have been refused as well.
-    tracked.comparedOn = undefined
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#owner.outOfRange(tracked)
     else if (MOVED.has(errorCode)) this.#lose(tracked, problem)
     else if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {

@@ -1,10 +1,10 @@
 // A source that is restored from a copy of its disks can reuse both offsets and leader epochs, so
-// no fetch shows the divergence. Each new connection therefore compares the copies' last batches.
+// no fetch shows the divergence. A copy's last batch is therefore compared on each new connection.
 import { ErrorCode } from '#protocol'
-import { pushAll } from '../base/push-all.ts'
 import type { BrokerConnection } from '../client/broker-connection.ts'
 import { hasBatches } from '../client/cleaned-tails.ts'
-import { byTopic, partitionKey } from '../client/topic-partition.ts'
+import { answersOfLeader } from '../client/offsets.ts'
+import { byTopic, partitionKey, type TopicPartition } from '../client/topic-partition.ts'
 import {
   baseOffsetOf,
   baseSequenceOf,
@@ -19,28 +19,54 @@ import {
 } from '../records/batch.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
 
-type Verdict = readonly [tracked: TrackedCopy, otherFrom: number | undefined]
+/** The bytes of one comparison. They count for the source's quota, which all partitions share. */
+const MAX_BYTES = 1024 * 1024
 
-/**
- * Resolves to the offset from which the source has other records than a copy, or to undefined for
- * it if nothing shows that. It leaves out the copies for which the response had no room.
- */
+/** With neither field, nothing shows that the source has other records than the copy. */
+export interface Verdict {
+  readonly otherFrom?: number
+  readonly errorCode?: number
+}
+
+interface LastBatch extends TopicPartition {
+  readonly tracked: TrackedCopy
+  readonly own: Buffer
+}
+
+/** Resolves to a verdict for each copy, except those for which the response had no room. */
 export async function compareLastBatches(
   connection: BrokerConnection,
   copies: readonly TrackedCopy[],
-  maxBytes: number,
-): Promise<Verdict[]> {
-  const verdicts: Verdict[] = []
-  const asked = []
-  let bytes = 0
+): Promise<Map<TrackedCopy, Verdict>> {
+  const verdicts = new Map<TrackedCopy, Verdict>()
+  const all: LastBatch[] = []
   for (const tracked of copies) {
-    if (bytes >= maxBytes) break
     const own = await tracked.copy.lastHeader()
-    if (own === undefined) verdicts.push([tracked, undefined])
-    else asked.push({ topic: tracked.topic, partition: tracked.partition, tracked, own })
-    bytes += own ? sizeOf(own, 0) : 0
+    if (own === undefined) verdicts.set(tracked, {})
+    else all.push({ topic: tracked.topic, partition: tracked.partition, tracked, own })
   }
-  if (asked.length === 0) return verdicts
+  if (all.length === 0) return verdicts
+  // A look-up by time fetches nothing. It finds the last batch unless an earlier one has a later time.
+  const questions = all.map((last) => ({ ...last, time: Math.max(0, maxTimestampOf(last.own, 0)) }))
+  const found = await answersOfLeader(connection, questions, 'read_uncommitted')
+  const byKey = new Map(found.map((answer) => [partitionKey(answer), answer]))
+  const asked: LastBatch[] = []
+  let bytes = 0
+  for (const { time, ...last } of questions) {
+    const { offset = -1, timestampMs } = byKey.get(partitionKey(last)) ?? {}
+    const isInBatch = baseOffsetOf(last.own, 0) <= offset && offset <= lastOffsetOf(last.own, 0)
+    if (isInBatch && timestampMs === time) verdicts.set(last.tracked, {})
+    else if (bytes < MAX_BYTES) {
+      asked.push(last)
+      bytes += sizeOf(last.own, 0)
+    }
+  }
+  return asked.length === 0
+    ? verdicts
+    : new Map([...verdicts, ...(await byFetch(connection, asked))])
+}
+
+async function byFetch(connection: BrokerConnection, asked: readonly LastBatch[]) {
   const topics = byTopic(asked).map(([topic, some]) => ({
     topic,
     partitions: some.map(({ partition, own }) => ({
@@ -49,7 +75,13 @@ export async function compareLastBatches(
       partitionMaxBytes: sizeOf(own, 0),
     })),
   }))
-  const request = { maxWaitMs: 500, minBytes: 1, maxBytes, topics, forgottenTopicsData: [] }
+  const request = {
+    maxWaitMs: 500,
+    minBytes: 1,
+    maxBytes: MAX_BYTES,
+    topics,
+    forgottenTopicsData: [],
+  }
   const { responses, throttleTimeMs } = await connection.request('Fetch', request)
   const answers = new Map(
     responses.flatMap(({ topic, partitions }) =>
@@ -58,16 +90,16 @@ export async function compareLastBatches(
   )
   // A broker returns the first batch that it finds, whatever its size (KIP-74).
   const hadRoom = throttleTimeMs === 0 && ![...answers.values()].some(hasBatches)
-  const answered = asked.flatMap(({ tracked, own }): Verdict[] => {
-    const answer = answers.get(partitionKey(tracked))
-    const theirs = answer?.records?.[0]
+  return asked.flatMap(({ tracked, own }): [TrackedCopy, Verdict][] => {
+    const { records, errorCode = ErrorCode.NONE } = answers.get(partitionKey(tracked)) ?? {}
+    const theirs = records?.[0]
     if (theirs !== undefined && theirs.length >= HEADER_BYTES)
-      return [[tracked, isOther(own, theirs) ? baseOffsetOf(own, 0) : undefined]]
-    const isRefused = answer !== undefined && answer.errorCode !== ErrorCode.NONE
-    return hadRoom || isRefused ? [[tracked, undefined]] : []
+      return [[tracked, isOther(own, theirs) ? { otherFrom: baseOffsetOf(own, 0) } : {}]]
+    // The source has deleted that batch, or ends before it, which the next fetch shows.
+    if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return [[tracked, {}]]
+    if (errorCode !== ErrorCode.NONE) return [[tracked, { errorCode }]]
+    return hadRoom ? [[tracked, {}]] : []
   })
-  pushAll(verdicts, answered)
-  return verdicts
 }
 
 /** Compaction removes batches and records on either side, but keeps a batch's range and producer. */

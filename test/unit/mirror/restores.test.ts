@@ -52,3 +52,27 @@ it('a copy goes on if compaction has changed its last batch at the source', asyn
   await source.write('t', ['e'])
   await eventually(async () => (await copy.read('t')).values).toEqual(['0:a', '1:b', '2:e'])
 })
+
+it('a copy fails if its source has reused its offsets, also without a new record', {
+  tags: 'system',
+}, async () => {
+  const { source, copy } = await mirrored()
+  await restartWith(source, (old) => batchOf(['c', 'd'], old))
+  await eventually(() => copy.must('mirror describe m')).toContain('as after a restore')
+})
+
+it('copies go on whose last batches are large, and have earlier times than those before', async () => {
+  const [source, copy] = await Promise.all([oneBroker(), oneBroker()])
+  const partitions = [0, 1, 2, 3, 4]
+  await source.create('t', partitions.length)
+  for (const partition of partitions) {
+    await source.write('t', ['a'], { partition })
+    await source.write('t', ['b'.repeat(600_000)], { partition, timestampMs: Date.now() - 60_000 })
+  }
+  await copy.must(`mirror create m -s ${source.address}`)
+  for (const partition of partitions) await untilSame(source, copy, 't', partition)
+  await source.close()
+  await source.start()
+  await Promise.all(partitions.map((partition) => source.write('t', ['c'], { partition })))
+  for (const partition of partitions) await untilSame(source, copy, 't', partition)
+})
