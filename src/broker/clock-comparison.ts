@@ -33,6 +33,8 @@ export class ClockComparison {
   readonly #offsets = new Map<number, number>()
   /** The nodes that have answered since the last comparison. */
   readonly #answered = new Set<number>()
+  /** Those that had answered by the last comparison. A node that has stopped has no vote. */
+  #voters: readonly number[] = []
   /** The same offset for this node at the last comparison. Undefined before the first. */
   #ownOffsetMs: number | undefined
 
@@ -66,6 +68,7 @@ export class ClockComparison {
     this.#answered.clear()
     if (isShared || (asked > 0 && answered.length === 0)) return
     this.#ownOffsetMs = clock.now() - clock.monotonicMs()
+    this.#voters = answered
     const { majorityMs } = this
     const clocks = [nodeId, ...answered].sort((one, other) => one - other)
     this.#report(
@@ -75,11 +78,11 @@ export class ClockComparison {
     )
   }
 
-  /** The latest time that more than half of the known clocks have reached. */
+  /** The latest time that more than half of the clocks that answer have reached. */
   get majorityMs(): number {
     const { nodeId, isShared } = this.#options
     if (isShared) return this.ownMs
-    const times = [nodeId, ...this.#offsets.keys()].flatMap((id) => this.#read(id) ?? [])
+    const times = [nodeId, ...this.#voters].flatMap((id) => this.#read(id) ?? [])
     return times.sort((one, other) => one - other)[(times.length - 1) >> 1]!
   }
 

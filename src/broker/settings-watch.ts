@@ -58,7 +58,7 @@ export class SettingsWatch {
   }
 
   start(): void {
-    const { metadata } = this.#options
+    const { metadata, voters, brokerId } = this.#options
     let { controllerId } = metadata.current
     this.#isRunning = true
     this.#options.clocks.onJump = () => this.#compareWithin(0)
@@ -69,7 +69,10 @@ export class SettingsWatch {
       this.#backoff.reset()
       this.#compareWithin(SOON_MS)
     })
-    this.#compareWithin(SOON_MS)
+    // Nothing expires before the first comparison, which takes no time if there is nobody to ask.
+    const ids = [...metadata.current.brokers.keys(), ...voters().map(({ id }) => id)]
+    if (ids.every((id) => id === brokerId)) void this.compare()
+    else this.#compareWithin(SOON_MS)
   }
 
   stop(): void {
