@@ -52,18 +52,16 @@ export interface BacklogsOptions {
 const READ_MS = 2_000
 /** The wait for another broker. Added to `READ_MS`, it is well below Prometheus' 10 s timeout. */
 const ANSWER_MS = 2_000
-/** The wait for a sign of life from another broker, and from one that has failed to give it. */
-const [SIGN_MS, SILENT_MS] = [500, 100]
+/** The wait for a sign of life from a broker that has not answered the last time. */
+const SILENT_MS = 100
 const MAX_POSITIONS_PER_REQUEST = 10_000
 
 /** Tells how far consumers are behind, from this broker's replicas or from other leaders. */
 export class Backlogs {
   readonly #options: BacklogsOptions
   readonly #times: UnreadTimes
-  /** The brokers that have given no sign of life the last time. */
-  readonly #silent = new Set<number>()
-  /** The empty requests in flight, by broker. Each resolves to whether it was answered. */
-  readonly #probes = new Map<number, Promise<boolean>>()
+  /** The brokers that have not answered the last time, with the empty request that tests each. */
+  readonly #silent = new Map<number, Promise<void> | undefined>()
 
   constructor(options: BacklogsOptions) {
     this.#options = options
@@ -178,7 +176,8 @@ export class Backlogs {
     { untilMs }: Reading,
   ): Promise<void> {
     const { clock, peer } = this.#options
-    if (!(await this.#isAlive(leaderId))) return
+    if (this.#silent.has(leaderId)) await within(clock, SILENT_MS, this.#test(leaderId), () => {})
+    if (this.#silent.has(leaderId)) return
     try {
       for (let from = 0; from < all.length; from += MAX_POSITIONS_PER_REQUEST) {
         const rows = all.slice(from, from + MAX_POSITIONS_PER_REQUEST)
@@ -204,30 +203,21 @@ export class Backlogs {
       }
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof KafkaError)) throw error
+      if (error.code === 'ETIMEDOUT') this.#silent.set(leaderId, this.#silent.get(leaderId))
     }
   }
 
-  /** Sends an empty request, since the time of a full one cannot tell a cut from slow logs. */
-  #isAlive(brokerId: number): Promise<boolean> {
-    const waitMs = this.#silent.has(brokerId) ? SILENT_MS : SIGN_MS
-    const probe = getOrMake(this.#probes, brokerId, () =>
-      this.#probe(brokerId).finally(() => this.#probes.delete(brokerId)),
-    )
-    return within(this.#options.clock, waitMs, probe, () => {
-      this.#silent.add(brokerId)
-      return false
-    })
-  }
-
-  async #probe(brokerId: number): Promise<boolean> {
-    try {
-      await this.#options.peer(brokerId).control({ backlog: {} }, ANSWER_MS)
-    } catch (error) {
-      if (!(error instanceof NetworkError || error instanceof KafkaError)) throw error
-      return false
-    }
-    this.#silent.delete(brokerId)
-    return true
+  /** Resolves when a silent broker has answered, and is silent no more, or has failed again. */
+  #test(brokerId: number): Promise<void> {
+    const ask = async () => this.#options.peer(brokerId).control({ backlog: {} }, ANSWER_MS)
+    const test =
+      this.#silent.get(brokerId) ??
+      ask().then(
+        () => void this.#silent.delete(brokerId),
+        () => void this.#silent.set(brokerId, undefined),
+      )
+    this.#silent.set(brokerId, test)
+    return test
   }
 }
 

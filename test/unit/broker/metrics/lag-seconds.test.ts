@@ -162,19 +162,17 @@ it('the lag in seconds of a topic is the largest that is known, and never negati
   ])
 })
 
-it('a scrape goes on without a leader that is cut off, and waits for one that reads slowly', async () => {
+it('only the first scrape waits for a leader that is cut off, and it is asked again once it answers', async () => {
   const world = await World.with({ t: 1 })
   world.assignReplicas('t', 0, [2])
   world.moveLeader('t', 0, 2)
   const { clock, metadata, replicas } = world
   let isCutOff = true
-  const control: ControlPeer['control'] = async (request, timeoutMs) => {
-    if (isCutOff) {
-      await pause(clock, timeoutMs)
-      throw new NetworkError('ETIMEDOUT', 'no answer')
-    }
-    await pause(clock, request.backlog?.topics ? 1_500 : 300)
-    return decodeControlResponse(encodeControlResponse({ backlog: { highWatermarks: [7] } }))
+  const control: ControlPeer['control'] = async (_, timeoutMs) => {
+    if (!isCutOff)
+      return decodeControlResponse(encodeControlResponse({ backlog: { highWatermarks: [7] } }))
+    await pause(clock, timeoutMs)
+    throw new NetworkError('ETIMEDOUT', 'no answer')
   }
   const peer = () => ({ control })
   const backlogs = new Backlogs({ clock, metadata, replicas, brokerId: BROKER_ID, peer })
@@ -185,10 +183,9 @@ it('a scrape goes on without a leader that is cut off, and waits for one that re
     await clock.advance(ms)
     return backlog.value?.highWatermarks[0]
   }
-  expect(await endAfter(500)).toBeNaN()
+  expect(await endAfter(4_000)).toBeNaN()
   expect(await endAfter(100)).toBeNaN()
   isCutOff = false
   await clock.advance(2_000)
-  expect(await endAfter(300)).toBeNaN()
-  expect(await endAfter(1_800)).toBe(7)
+  expect(await endAfter(0)).toBe(7)
 })
