@@ -240,6 +240,7 @@ describe('the SQL service of a broker with users', () => {
 
     await as('ann').call('POST', '/queries/cars/stop')
     expect(await put('ann', script('CAST'), false)).toMatchObject({ error_code: 409 })
+    // It was stopped within a minute of its last failure.
     expect(await put('ann', script('CAST'))).toMatchObject({ isReplaced: true, state: 'stopped' })
     await as('ann').call('DELETE', '/queries/cars')
   })

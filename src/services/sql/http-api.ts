@@ -57,7 +57,7 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
     const parts = { tasks, queries }
     const { job, ...outcome } = replace
       ? await replaceQuery(parts, caller, name, text)
-      : await createQuery(parts, caller, { name, text, replacesStopped: replace === undefined })
+      : await createQuery(parts, caller, { name, text, replacesFailed: replace === undefined })
     log(caller, name, outcome.isReplaced ? 'replace' : 'create')
     return jsonResponse(outcome.isNew ? 201 : 200, {
       ...queryDataFor(caller.user, job),

@@ -22,11 +22,17 @@ export interface Change {
 const HOW_TO_REPLACE =
   'To keep its state, use ottla query replace, or send "replace": true beside "sql"'
 
-/** Creates a query. With `replacesStopped`, a stopped one of this name gets the script instead. */
+/** A query that fails again and again has done so within this time before its stop. */
+const FAILING_MS = 60_000
+
+/**
+ * Creates a query. With `replacesFailed`, one of this name that was stopped while it failed gets the
+ * script instead, as its error advises.
+ */
 export async function createQuery(
   parts: QueryParts,
   caller: Caller,
-  { name, text, replacesStopped }: { name: string; text: string; replacesStopped: boolean },
+  { name, text, replacesFailed }: { name: string; text: string; replacesFailed: boolean },
 ): Promise<Change> {
   const [{ user, request }, { tasks, queries }, sql] = [caller, parts, storedScript(text)]
   const check = () => tasks.check(caller, sql)
@@ -36,8 +42,13 @@ export async function createQuery(
   } catch (error) {
     const isTaken = error instanceof HttpError && error.status === 409
     if (!isTaken || !queries.mayChange(user, name)) throw error
-    const { state } = await queries.describe(user, name)
-    if (replacesStopped && state.startsWith('stop')) return replaceQuery(parts, caller, name, sql)
+    let stoppedMs = Number.POSITIVE_INFINITY
+    const { lastError } = await queries.change(user, name, (job) => {
+      if (job.wanted !== 'running') stoppedMs = job.changedAt
+      return undefined
+    })
+    const hasFailed = lastError !== null && lastError.time > stoppedMs - FAILING_MS
+    if (replacesFailed && hasFailed) return replaceQuery(parts, caller, name, sql)
     throw new HttpError(409, `${error.message}. ${HOW_TO_REPLACE}`)
   }
 }
