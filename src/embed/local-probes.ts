@@ -74,8 +74,7 @@ export function localProbes(
       await ready.ofNewcomers()
       view.requireOpen()
       const result = await unrestOf(view, instruments, options)
-      const isIdle = idleIf(result) === true
-      const unread = isIdle ? unreadWarning(view, consumers, options) : undefined
+      const unread = idleIf(result) === true ? unreadWarning(view, consumers, options) : undefined
       if (unread !== undefined && unread !== lastUnread) warn(unread)
       lastUnread = unread
       return result

@@ -1,6 +1,6 @@
 import { NodeClock } from '../../env/node/clock.ts'
 import { isSameProcessAlive, ownIdentity } from '../../env/node/directory-lock.ts'
-import { ancestorsAndDescendants } from '../../env/node/process-tree.ts'
+import { ancestorsAndDescendants, parentProcessId } from '../../env/node/process-tree.ts'
 import { environmentVariables } from '../../env/node/variables.ts'
 import { NotYet, poll } from '../../env/until.ts'
 import type { ClearRecordsOptions } from '../contract.ts'
@@ -37,7 +37,7 @@ export class OwnWorker {
     const identity = ownIdentity()
     // The number only tells the threads of a process apart, since each runner has a worker 1.
     const name = `${variable ? `${variable}=${variables[variable]} in ` : ''}process ${identity.pid}`
-    const id = await admin.call('workers.join', { name, identity, parent: process.ppid })
+    const id = await admin.call('workers.join', { name, identity, parent: parentProcessId() })
     return new OwnWorker(admin, name, id)
   }
 
@@ -66,7 +66,7 @@ export class OwnWorker {
     const namesakes = found.rivals.filter(isNamesake)
     // A process that a test starts inherits the worker's number, and belongs to that worker.
     const own = namesakes.length > 0 ? await ancestorsAndDescendants() : new Set()
-    const isOwn = (it: Rival) => own.has(it.identity.pid) || it.parent === process.pid
+    const isOwn = (it: Rival) => own.has(it.identity.pid) || it.parent === ownIdentity().pid
     // The broker may be in a container, where it cannot see the processes of the tests.
     const isOther = (it: Rival) => isSameProcessAlive(it.identity) && !(isNamesake(it) && isOwn(it))
     if (namesakes.length > 0) {

@@ -101,8 +101,8 @@ const implementations: Implementations = {
     const equals: Equals = (actual, wanted) => this.equals(actual, wanted)
     const where = (record: StoredRecord) =>
       compareRecord(equals, record, expected).differences.length === 0
-    const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, count = 1, ...others } = options
-    const reading = optionsIn(others, READ)
+    const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, count = 1 } = options
+    const reading = optionsIn(options, READ)
     const within = (timeoutMs: number) =>
       verdictOf(broker.waitForRecords(topic, { timeoutMs, count, where, ...reading }), this.isNot)
     const checkNot = async (): Promise<Verdict> => {

@@ -90,6 +90,8 @@ function signalAll(pids: readonly number[], signal: NodeJS.Signals): void {
   }
 }
 
+export const parentProcessId = (): number => process.ppid
+
 /** Resolves to the ids of the processes above and below this one, if the system lists them. */
 export async function ancestorsAndDescendants(): Promise<Set<number>> {
   const rows = await listProcesses().catch(() => [])
