@@ -14,6 +14,7 @@ import type { Endpoint } from '../base/host-port.ts'
 import { NetworkError, type Socket, type Timer } from '../env/env.ts'
 import { FramedConnection } from '../wire/framed-connection.ts'
 import { framedRequest } from '../wire/request-frame.ts'
+import { RequestsInFlight } from '../wire/requests-in-flight.ts'
 import { BrokerError } from './broker-error.ts'
 import type { ClientSettings } from './client-settings.ts'
 import {
@@ -54,13 +55,6 @@ const NEWEST_WITH_NAMES: { readonly [Name in ApiName]?: number } = {
   OffsetFetch: 9,
 }
 
-interface Waiting {
-  readonly correlationId: number
-  readonly timers: readonly Timer[]
-  readonly resolve: (frame: Buffer) => void
-  readonly reject: (error: NetworkError) => void
-}
-
 type Authenticate = NonNullable<Dialled['authenticate']>
 type VersionRange = ApiVersionsResponse['apiKeys'][number]
 
@@ -74,9 +68,9 @@ export class BrokerConnection {
   readonly #world: ClientWorld
   readonly #settings: ClientSettings
   readonly #connection: FramedConnection
+  readonly #inFlight: RequestsInFlight
   readonly #silent: () => Timer
   #apiVersions: ApiVersionsResponse | undefined
-  #waiting: Waiting[] = []
   #lastCorrelationId = 0
   #broken: NetworkError | undefined
   /**
@@ -144,8 +138,13 @@ export class BrokerConnection {
     this.endpoint = endpoint
     this.#settings = settings
     this.#silent = silent
+    this.#inFlight = new RequestsInFlight(world.clock, {
+      connection: () => this.#connection,
+      fail: (code, reason) => this.#drop(this.#error(code, reason)),
+    })
     this.#connection = new FramedConnection(socket, MAX_FRAME_BYTES, {
       arrived: (frame) => this.#arrived(frame),
+      arriving: (sizeBytes) => this.#inFlight.arriving(sizeBytes),
       ended: (reason) => this.#ended(reason),
     })
   }
@@ -267,7 +266,7 @@ export class BrokerConnection {
     this.#held = held
     this.#session = undefined
     // Responses come in order, so the login would miss its deadline behind a long poll.
-    if (this.#waiting.length > 0) {
+    if (this.#inFlight.count > 0) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve
       })
@@ -347,31 +346,15 @@ export class BrokerConnection {
 
   #exchange(chunks: Buffer[], correlationId: number, timeoutMs: number): Promise<Buffer> {
     if (this.#broken !== undefined) return Promise.reject(this.#broken)
-    return new Promise((resolve, reject) => {
-      // A large response on a slow link gets more time, for as long as its bytes arrive.
-      const deadline = (seenBytes: number): Timer =>
-        this.#world.clock.after(timeoutMs, () => {
-          const { partialBytes } = this.#connection
-          if (partialBytes > 0 && partialBytes !== seenBytes) timers[0] = deadline(partialBytes)
-          else this.#drop(this.#error('ETIMEDOUT', `no answer within ${timeoutMs} ms`))
-        })
-      const timers = [deadline(0), this.#silent()]
-      this.#waiting.push({ correlationId, timers, resolve, reject })
-      this.#connection.send(chunks)
-    })
+    const notice = this.#silent()
+    this.#connection.send(chunks)
+    return this.#inFlight.responseTo(correlationId, timeoutMs).finally(() => notice.cancel())
   }
 
   #arrived(frame: Buffer): void {
-    const next = this.#waiting[0]
-    if (next === undefined || frame.length < 4 || frame.readInt32BE(0) !== next.correlationId) {
-      this.#drop(this.#error('EPROTO', 'unexpected response'))
-      return
-    }
-    this.#waiting.shift()
     this.#mayLackLogin = false
-    for (const timer of next.timers) timer.cancel()
-    next.resolve(frame)
-    if (this.#waiting.length === 0) this.#onIdle?.()
+    this.#inFlight.arrived(frame)
+    if (this.#inFlight.count === 0) this.#onIdle?.()
   }
 
   #ended(reason: string): void {
@@ -382,12 +365,7 @@ export class BrokerConnection {
   #drop(error: NetworkError): void {
     this.#broken ??= error
     this.#connection.destroy()
-    const waiting = this.#waiting
-    this.#waiting = []
-    for (const { timers, reject } of waiting) {
-      for (const timer of timers) timer.cancel()
-      reject(error)
-    }
+    this.#inFlight.reject(error)
     this.#onIdle?.()
   }
 

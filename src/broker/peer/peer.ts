@@ -11,17 +11,16 @@ import {
   type Responses,
 } from '#protocol'
 import type { Endpoint } from '../../base/host-port.ts'
-import { pushAll } from '../../base/push-all.ts'
 import {
   type Clock,
   type Logger,
   type Network,
   NetworkError,
-  type Timer,
   type TlsClientSettings,
 } from '../../env/env.ts'
 import { FramedConnection } from '../../wire/framed-connection.ts'
 import { framedRequest } from '../../wire/request-frame.ts'
+import { type OnBytes, RequestsInFlight } from '../../wire/requests-in-flight.ts'
 import { isFlexible, type PeerApiName, peerCodecs } from './peer-apis.ts'
 
 /**
@@ -63,9 +62,6 @@ export interface Peer extends ControlPeer {
   /** Fails all requests, in flight and future. Idempotent. */
   close(): void
 }
-
-/** Called for each part of a large response to this request or one before it, except the last. */
-export type OnBytes = (sizeBytes: number) => void
 
 /** How connections to other nodes are secured. */
 export interface PeerLogin {
@@ -113,25 +109,13 @@ export interface PeerOptions {
 export const NODE_CLIENT_ID = '__node-'
 /** Share of a session's lifetime after which the next request opens a new connection. */
 const SESSION_SHARE = 0.8
-/** A response counts as large from this size on. A refusal is smaller, however it is split. */
-const LARGE_BYTES = 1024
-
-/** A request in flight; settled exactly once. */
-interface Waiting {
-  readonly correlationId: number
-  readonly chunks: Buffer[]
-  deadline: Timer | undefined
-  readonly sentMs: number
-  readonly onBytes: OnBytes | undefined
-  readonly resolve: (frame: Buffer) => void
-  readonly reject: (error: NetworkError) => void
-}
 
 export class ReconnectingPeer implements Peer {
   readonly endpoint: Endpoint
   readonly #options: PeerOptions
-  /** The requests in flight, in the order sent, which is also the order of the responses. */
-  #waiting: Waiting[] = []
+  readonly #inFlight: RequestsInFlight
+  /** The requests in flight that wait for the connection and its login. */
+  readonly #unsent: Buffer[][] = []
   #connection: FramedConnection | undefined
   /** When the authenticated session should be replaced. */
   #freshUntilMs = Number.POSITIVE_INFINITY
@@ -144,14 +128,14 @@ export class ReconnectingPeer implements Peer {
   #lastCorrelationId = 0
   /** Number of the current connection attempt; results of earlier attempts are discarded. */
   #attempt = 0
-  /** When the last byte arrived, by `#awakeClock`. */
-  #heardMs = Number.NEGATIVE_INFINITY
-  readonly #awakeClock: Clock
 
   constructor(options: PeerOptions) {
     this.endpoint = options.endpoint
     this.#options = options
-    this.#awakeClock = options.awakeClock ?? options.clock
+    this.#inFlight = new RequestsInFlight(options.awakeClock ?? options.clock, {
+      connection: () => this.#connection,
+      fail: (code, reason) => this.#drop(this.#error(code, reason)),
+    })
   }
 
   async request<Name extends PeerApiName>(
@@ -172,10 +156,9 @@ export class ReconnectingPeer implements Peer {
     apiVersion: number,
     request: RequestDrafts[Name],
   ): void {
-    const last = this.#waiting.at(-1)
-    if (last === undefined) return
+    if (this.#inFlight.count === 0) return
     const chunks = this.#frame(name, apiVersion, request, this.#nextCorrelationId())
-    if (this.#connecting || this.#connection === undefined) pushAll(last.chunks, chunks)
+    if (this.#connecting || this.#connection === undefined) this.#unsent.push(chunks)
     else this.#send(this.#connection, chunks)
   }
 
@@ -199,12 +182,7 @@ export class ReconnectingPeer implements Peer {
 
   /** How long a request has been waiting without a byte from the other node; 0 without one. */
   get silentMs(): number {
-    const [first] = this.#waiting
-    return first === undefined ? 0 : this.#silentMsOf(first)
-  }
-
-  #silentMsOf({ sentMs }: Waiting): number {
-    return this.#awakeClock.monotonicMs() - Math.max(sentMs, this.#heardMs)
+    return this.#inFlight.silentMs
   }
 
   /** Fails all requests in flight. The next request opens a new connection. */
@@ -226,47 +204,17 @@ export class ReconnectingPeer implements Peer {
     onBytes: OnBytes | undefined,
   ): Promise<Buffer> {
     if (this.#closed) return Promise.reject(this.#error('ECANCELED', 'the peer is closed'))
-    if (this.#waiting.length >= this.#options.maxInFlight) {
+    if (this.#inFlight.count >= this.#options.maxInFlight) {
       return Promise.reject(this.#error('EBUSY', 'too many requests in flight'))
     }
-    return new Promise((resolve, reject) => {
-      const sentMs = this.#awakeClock.monotonicMs()
-      const waiting = {
-        correlationId,
-        chunks,
-        deadline: undefined,
-        sentMs,
-        onBytes,
-        resolve,
-        reject,
-      }
-      this.#waiting.push(waiting)
-      const isStale = this.#options.clock.monotonicMs() > this.#freshUntilMs
-      if (isStale && this.#waiting.length === 1) this.#forgetConnection()
-      if (!this.#connecting) {
-        if (this.#connection === undefined) this.#connect()
-        else this.#send(this.#connection, chunks)
-      }
-      this.#watch(waiting, timeoutMs, timeoutMs)
-    })
-  }
-
-  /** Gives up once nothing has arrived for `timeoutMs`, unless a large request is still leaving. */
-  #watch(waiting: Waiting, timeoutMs: number, delayMs: number): void {
-    const sent = this.#connection?.sendProgress ?? -1
-    waiting.deadline = this.#awakeClock.after(delayMs, () => {
-      const sentNow = this.#connection?.sendProgress ?? -1
-      const leftMs =
-        sentNow !== -1 && sentNow !== sent ? timeoutMs : timeoutMs - this.#silentMsOf(waiting)
-      if (leftMs >= 1) this.#watch(waiting, timeoutMs, Math.ceil(leftMs))
-      else this.#drop(this.#error('ETIMEDOUT', `no answer within ${timeoutMs} ms`))
-    })
-  }
-
-  #arriving(sizeBytes: number): void {
-    this.#heardMs = this.#awakeClock.monotonicMs()
-    if ((this.#connection?.partialBytes ?? 0) < LARGE_BYTES) return
-    for (const { onBytes } of this.#waiting) onBytes?.(sizeBytes)
+    const isStale = this.#options.clock.monotonicMs() > this.#freshUntilMs
+    if (isStale && this.#inFlight.count === 0) this.#forgetConnection()
+    if (!this.#connecting && this.#connection !== undefined) this.#send(this.#connection, chunks)
+    else {
+      this.#unsent.push(chunks)
+      if (!this.#connecting) this.#connect()
+    }
+    return this.#inFlight.responseTo(correlationId, timeoutMs, onBytes)
   }
 
   #send(connection: FramedConnection, chunks: Buffer[]): void {
@@ -311,7 +259,7 @@ export class ReconnectingPeer implements Peer {
     }
     const connection = new FramedConnection(socket, maxFrameBytes, {
       arrived: (frame) => this.#arrived(frame),
-      arriving: (sizeBytes) => this.#arriving(sizeBytes),
+      arriving: (sizeBytes) => this.#inFlight.arriving(sizeBytes),
       ended: (reason) => {
         if (attempt === this.#attempt) this.#drop(this.#error('ECONNRESET', reason))
       },
@@ -329,7 +277,7 @@ export class ReconnectingPeer implements Peer {
       }
     }
     this.#connecting = false
-    for (const { chunks } of this.#waiting) this.#send(connection, chunks)
+    for (const chunks of this.#unsent.splice(0)) this.#send(connection, chunks)
   }
 
   /** Sends a SASL request. Only the deadlines of the requests that wait for the login apply. */
@@ -355,42 +303,31 @@ export class ReconnectingPeer implements Peer {
   }
 
   #arrived(frame: Buffer): void {
-    this.#heardMs = this.#awakeClock.monotonicMs()
     const loginResponse = this.#loginResponse
     if (loginResponse !== undefined) {
       this.#loginResponse = undefined
+      this.#inFlight.arriving(0)
       loginResponse(frame)
       return
     }
-    const next = this.#waiting[0]
-    if (next === undefined || frame.length < 4 || frame.readInt32BE(0) !== next.correlationId) {
-      this.#drop(this.#error('EPROTO', 'unexpected response'))
-      return
-    }
-    this.#waiting.shift()
     const { traffic } = this.#options
     if (traffic !== undefined) {
       traffic.responses++
       traffic.receivedBytes += frame.length
     }
-    next.deadline?.cancel()
-    next.resolve(frame)
+    this.#inFlight.arrived(frame)
   }
 
   /** Closes the connection and fails all requests in flight. The next request opens a new one. */
   #drop(error: NetworkError): void {
     this.#forgetConnection()
-    const waiting = this.#waiting
-    this.#waiting = []
-    if (waiting.length > 0) {
+    const requests = this.#inFlight.count
+    if (requests > 0) {
       const { endpoint, logger } = this.#options
-      const requests = waiting.length
       logger.debug({ ...endpoint, requests, reason: error.message }, 'requests to a node failed')
     }
-    for (const { deadline, reject } of waiting) {
-      deadline?.cancel()
-      reject(error)
-    }
+    this.#unsent.length = 0
+    this.#inFlight.reject(error)
   }
 
   #decoded<T>(decode: () => T): T {

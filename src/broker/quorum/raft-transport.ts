@@ -1,5 +1,6 @@
 import type { ControlRequestBody, ControlResponse } from '#protocol'
-import type { OnBytes, Peer, PeerTraffic } from '../peer/peer.ts'
+import type { OnBytes } from '../../wire/requests-in-flight.ts'
+import type { Peer, PeerTraffic } from '../peer/peer.ts'
 import type { Peers } from '../peer/peers.ts'
 import type { NodeEndpoint } from './voter-set.ts'
 
