@@ -3,4 +3,4 @@ import { type Http, NetworkError } from '../src/env/env.ts'
 const refuse = () => Promise.reject(new NetworkError('ENETUNREACH', 'there is no HTTP here'))
 
 /** For brokers without services. */
-export const noHttp: Http = { listen: refuse, get: refuse, client: refuse }
+export const noHttp: Http = { listen: refuse, client: refuse }

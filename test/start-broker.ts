@@ -7,7 +7,6 @@ import { MemoryDisk } from '../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../src/env/node/clock.ts'
 import { readConfigFile, readConfigFileAsync } from '../src/env/node/config-file.ts'
 import { nodeHttp } from '../src/env/node/http.ts'
-import { httpGet } from '../src/env/node/http-get.ts'
 import { NodeNetwork } from '../src/env/node/network.ts'
 import { NodeRandom } from '../src/env/node/random.ts'
 import { openObjectStore } from '../src/env/node/stores/open-store.ts'
@@ -55,7 +54,6 @@ export async function startTestBroker(
     dataDirs: overrides['log.dirs']?.split(',') ?? ['/data'],
     readFile: readConfigFile,
     readFileAsync: readConfigFileAsync,
-    httpGet,
     ...machine,
   })
   const [listener] = broker.listeners

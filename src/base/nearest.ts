@@ -1,6 +1,8 @@
 /** The most pairs of letters that are compared for one hint. This many take about 10 ms. */
 const MAX_STEPS = 1_000_000
 
+export const DID_YOU_MEAN = '; did you mean'
+
 /** Returns `; did you mean WORD?` with the most similar word, or `otherwise` if none is close. */
 export function didYouMean(word: string, known: Iterable<string>, otherwise = ''): string {
   let nearest: string | undefined
@@ -13,7 +15,7 @@ export function didYouMean(word: string, known: Iterable<string>, otherwise = ''
     const letters = editDistance(word, each)
     if (letters < distance) [nearest, distance] = [each, letters]
   }
-  return nearest === undefined ? otherwise : `; did you mean ${nearest}?`
+  return nearest === undefined ? otherwise : `${DID_YOU_MEAN} ${nearest}?`
 }
 
 function editDistance(from: string, to: string): number {

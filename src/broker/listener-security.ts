@@ -33,7 +33,7 @@ export function saslOf(
   metadata: MetadataStore,
   { onDisk, keySets }: Pick<ListenerSaslOptions, 'onDisk' | 'keySets'> = {},
 ): SaslMechanisms {
-  const { env, connectionClock = env.clock, readFile = noFile, httpGet } = options
+  const { env, connectionClock = env.clock, readFile = noFile } = options
   const lender = lenderOf(config, listener)
   if (lender !== undefined) {
     const { name, securityProtocol } = lender
@@ -48,7 +48,7 @@ export function saslOf(
     random: env.random,
     logger: env.logger.child({ room: 'security' }),
     readFile,
-    httpGet,
+    http: env.http,
     credentials: {
       credentialOf: (mechanism, user) =>
         metadata.current.scramCredentials.get(scramKey(SCRAM_CODES[mechanism], user)),

@@ -2,7 +2,6 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Clock, Env, PeerLocation, StartThread } from '../env/env.ts'
 import type { LogLevels } from '../env/log-levels.ts'
 import type { OpenObjectStore } from '../env/object-store.ts'
-import type { HttpGet } from '../security/sasl/key-set.ts'
 import type { ApiTable } from './api/api-row.ts'
 import type { StartMirroring } from './mirror/mirrors.ts'
 import type { OnWaiting } from './quorum/start-watch.ts'
@@ -68,8 +67,6 @@ export interface BrokerOptions {
   readonly readFile?: (path: string) => Buffer
   /** Reads a file on another thread, for the key and trust stores that listeners reload. */
   readonly readFileAsync?: (path: string) => Promise<Buffer>
-  /** Fetches the keys that verify tokens, if the configuration names a URL. */
-  readonly httpGet?: HttpGet
   /** Opens the bucket, if the configuration names one. */
   readonly openObjectStore?: OpenObjectStore
   /** Loads the code that connects to the sources of mirrors, once there is one. */

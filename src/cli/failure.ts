@@ -1,4 +1,5 @@
 import { UnreadableMetadataRecord } from '#protocol'
+import { CANNOT_SERVE_HTTP } from '../base/known-phrases.ts'
 import { RegistrationRefused } from '../broker/controller/broker-lifecycle.ts'
 import { ForeignDirectory } from '../broker/log/directories/meta-properties.ts'
 import { NoDirectoryLeft } from '../broker/log/directories/no-directory-left.ts'
@@ -56,7 +57,7 @@ export function explain(error: unknown): string | undefined {
   if (error instanceof NetworkError) {
     // The hint is only for Kafka's ports, since HTTP ports have their own options. It also names
     // `listeners`, since `--port` does not move the controller's port.
-    const isOfKafka = error.code === 'EADDRINUSE' && !error.message.includes('HTTP')
+    const isOfKafka = error.code === 'EADDRINUSE' && !error.message.includes(CANNOT_SERVE_HTTP)
     return isOfKafka
       ? `${error.message}; choose another one with --port or --set listeners=…`
       : error.message

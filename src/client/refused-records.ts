@@ -1,5 +1,6 @@
 import { ErrorCode, type ProduceResponse } from '#protocol'
 import { getOrMake } from '../base/get-or-make.ts'
+import { BACKLOG_LIMIT } from '../base/known-phrases.ts'
 import type { RecordToBuild } from '../records/build.ts'
 import { conflictIn, isConditional } from '../records/expected-offset.ts'
 import { BrokerError } from './broker-error.ts'
@@ -74,5 +75,5 @@ const NO_KEYS: ReadonlySet<string> = new Set()
 
 /** Distinguishes a full backlog from a failing disk, which has the same error code. */
 export function isBacklogFull({ code, message }: Pick<BrokerError, 'code' | 'message'>): boolean {
-  return code === ErrorCode.KAFKA_STORAGE_ERROR && message.includes('ottla.backlog.max.bytes')
+  return code === ErrorCode.KAFKA_STORAGE_ERROR && message.includes(BACKLOG_LIMIT)
 }

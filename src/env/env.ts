@@ -1,4 +1,5 @@
 import { errorText } from '../base/error-text.ts'
+import { IN_USE_BY } from '../base/known-phrases.ts'
 import type { HttpLimits, HttpRequest, HttpResponse } from './http.ts'
 import type { Socket } from './socket.ts'
 
@@ -250,11 +251,6 @@ export interface Http {
    * and with `TlsError`.
    */
   listen(options: HttpListenOptions): Promise<HttpListener>
-  /**
-   * Resolves to the body of the response. Follows no redirect. Rejects with `NetworkError` for any
-   * status but 200, and beyond the limits.
-   */
-  get(url: URL, limits: { readonly timeoutMs: number; readonly maxBytes: number }): Promise<Buffer>
   /** Resolves to a client with connections of its own. */
   client(options: OutgoingHttpOptions): Promise<OutgoingHttp>
 }
@@ -269,11 +265,12 @@ export interface OutgoingHttpOptions {
   readonly refuseAddress?: ((address: string) => string | undefined) | undefined
 }
 
-/** An HTTP client that keeps its connections open. It follows no redirect, and uses no proxy. */
+/** An HTTP client that keeps its connections open. It uses no proxy. */
 export interface OutgoingHttp {
   /**
    * Resolves for any status. Rejects with `NetworkError` if none arrives, with the code ETIMEDOUT
-   * after the timeout. A request is sent again if the server had closed its idle connection.
+   * after the timeout, ECERT for a certificate that is not trusted, and ETLS for any other failure
+   * of TLS. A request is sent again if the server had closed its idle connection.
    */
   request(request: OutgoingRequest): Promise<IncomingResponse>
   /** Closes all connections. Requests in progress and later ones fail with ECANCELED. */
@@ -288,7 +285,7 @@ export interface OutgoingRequest {
   readonly body: Buffer
   /** The limit from the name lookup to the end of the response, by the machine's real clock. */
   readonly timeoutMs: number
-  /** If true, `timeoutMs` begins anew with each part of the response's body. */
+  /** If true, `timeoutMs` begins anew with each part of the body, within `slowestTransferMs`. */
   readonly allowsSlowBody?: boolean | undefined
   /** The limit on the size of the response's body. Beyond it, the connection is closed. */
   readonly maxBytes: number
@@ -422,7 +419,7 @@ export class DirectoryInUse extends Error {
   override readonly name = 'DirectoryInUse'
 
   constructor(path: string, holder: string) {
-    super(`${path} is in use by ${holder}`)
+    super(`${path} is ${IN_USE_BY} ${holder}`)
   }
 }
 

@@ -189,7 +189,6 @@ async function startBroker(
     },
     readFile: readConfigFile,
     readFileAsync: readConfigFileAsync,
-    httpGet: nodeHttp.get,
     startMirroring,
     startSchemaValidator,
   })

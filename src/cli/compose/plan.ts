@@ -9,6 +9,7 @@ import { listenersOf, usesSasl, usesTls } from '../../config/listeners.ts'
 import { flagSetting, optionSetting } from '../../config/settings.ts'
 import type { Variables } from '../../config/variable-reader.ts'
 import type { Clock, Network, Random } from '../../env/env.ts'
+import { nodeHttp } from '../../env/node/http.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
 import type { AccessRules, PlacedNode, ScramUser } from '../../launch/cluster-spec.ts'
 import { serviceSettings, servicesNamed } from '../../launch/service-settings.ts'
@@ -361,7 +362,14 @@ async function requireSecurity(settings: readonly Setting[], world: ComposeWorld
     if (usesTls(securityProtocol))
       await new ListenerTls(config, world.readFile, listener).settings()
     if (usesSasl(securityProtocol)) {
-      new ListenerSasl({ ...world, config, logger: quietLogger, credentials, listener })
+      new ListenerSasl({
+        ...world,
+        http: nodeHttp,
+        config,
+        logger: quietLogger,
+        credentials,
+        listener,
+      })
     }
   }
 }

@@ -1,3 +1,4 @@
+import { DID_YOU_MEAN } from '../../base/nearest.ts'
 import {
   ANYTHING,
   COUNT,
@@ -37,7 +38,7 @@ export function requireComparable(expected: ExpectedRecord): void {
     if (isMatcher(expected)) throw new TypeError(`${NAME} is a matcher`)
     checkValue(NAME, expected, objectOf(FIELDS))
   } catch (error) {
-    if (error instanceof TypeError && !error.message.endsWith('?')) {
+    if (error instanceof TypeError && !error.message.includes(DID_YOU_MEAN)) {
       error.message += '; the data of a record belongs in { value } or { valueContaining }'
     }
     throw error

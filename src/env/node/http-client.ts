@@ -5,6 +5,7 @@ import timers from 'node:timers'
 import tls from 'node:tls'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
+import { slowestTransferMs } from '../../base/slow-link.ts'
 import {
   type IncomingResponse,
   NetworkError,
@@ -12,6 +13,7 @@ import {
   type OutgoingHttpOptions,
   type OutgoingRequest,
 } from '../env.ts'
+import { machineNow } from './clock.ts'
 import { HostNames } from './host-names.ts'
 
 /** The timer functions are captured here, because test frameworks may replace them later. */
@@ -65,7 +67,8 @@ export class NodeHttpClient implements OutgoingHttp {
     if (this.#isClosed) throw cancelled()
     const { protocol, port } = url
     // Node writes a list of headers as it is, but would copy an object of headers twice.
-    const list = ['host', url.host, 'content-length', String(body.length)]
+    const list = ['host', url.host]
+    if (method !== 'GET' || body.length > 0) list.push('content-length', String(body.length))
     for (const name in headers) list.push(name, headers[name] ?? '')
     return (protocol === 'https:' ? https : http).request({
       agent: getOrMake(this.#agents, protocol, () => this.#newAgent(protocol)),
@@ -163,17 +166,21 @@ class Exchange {
     const wasIdle = sent.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
     // The request is repeated only once, since it may itself make the server drop connections.
     if (wasIdle && this.#response === undefined && this.#sendings === 1) this.send()
+    else if (Object(sent.socket).authorizationError)
+      this.#giveUp(new NetworkError('ECERT', error.message))
     else this.#giveUp(asNetworkError(error))
   }
 
   #read(response: http.IncomingMessage): void {
     this.#response = response
     const chunks: Buffer[] = []
+    const { allowsSlowBody, maxBytes } = this.#request
+    const slowUntilMs = allowsSlowBody ? machineNow() + slowestTransferMs(maxBytes) : 0
     let bytes = 0
     response.on('data', (chunk: Buffer) => {
       bytes += chunk.length
-      if (this.#request.allowsSlowBody && !this.#isOver) this.#timer.refresh()
-      if (bytes <= this.#request.maxBytes) chunks.push(chunk)
+      if (!this.#isOver && machineNow() < slowUntilMs) this.#timer.refresh()
+      if (bytes <= maxBytes) chunks.push(chunk)
       else this.#giveUp(new NetworkError('EMSGSIZE', 'the answer is too large'))
     })
     response.on('end', () => this.#answer(response, Buffer.concat(chunks)))
@@ -227,5 +234,6 @@ function asNetworkError(error: NodeJS.ErrnoException): NetworkError {
   const { message } = error instanceof AggregateError ? (error.errors[0] as Error) : error
   // OpenSSL wraps its reason in codes and the names of its sources.
   const reason = /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1]
-  return new NetworkError(error.code ?? 'EIO', reason === undefined ? message : `TLS: ${reason}`)
+  if (reason !== undefined) return new NetworkError('ETLS', `TLS: ${reason}`)
+  return new NetworkError(error.code ?? 'EIO', message)
 }

@@ -6,6 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
+import { CANNOT_SERVE_HTTP, PORT_IN_USE } from '../../base/known-phrases.ts'
 import { isLoopback } from '../../base/loopback.ts'
 import {
   type HttpLimits,
@@ -27,7 +28,7 @@ import type { Entrance } from './shared-port.ts'
 const CHECKS_PER_TIMEOUT = 8
 
 const REASONS: ReadonlyMap<string | undefined, string> = new Map([
-  ['EADDRINUSE', 'the port is in use'],
+  ['EADDRINUSE', PORT_IN_USE],
   ['EACCES', 'permission denied'],
 ])
 
@@ -88,7 +89,7 @@ async function bind(
 ): Promise<Pick<HttpListener, 'address' | 'port'>> {
   const opening = listenOnBoth(server, second, { host, port, backlog })
   const missed = await opening.catch((error: NodeJS.ErrnoException) => {
-    const message = `cannot serve HTTP on ${host}:${port}: ${REASONS.get(error.code) ?? error.message}`
+    const message = `${CANNOT_SERVE_HTTP} on ${host}:${port}: ${REASONS.get(error.code) ?? error.message}`
     throw new NetworkError(error.code ?? 'UNKNOWN', message, { cause: error })
   })
   if (missed !== undefined) warnOfMissed(missed, logger)

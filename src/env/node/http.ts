@@ -3,6 +3,5 @@ import type { Http } from '../env.ts'
 /** Imports on demand: loading Node's HTTP would slow down the start of brokers that need none. */
 export const nodeHttp: Http = {
   listen: async (options) => (await import('./http-server.ts')).listen(options),
-  get: async (url, limits) => (await import('./http-get.ts')).httpGet(url, limits),
   client: async (options) => new (await import('./http-client.ts')).NodeHttpClient(options),
 }

@@ -1,5 +1,6 @@
 import net from 'node:net'
 import timers from 'node:timers'
+import { PORT_IN_USE } from '../../base/known-phrases.ts'
 import { NetworkError } from '../env.ts'
 import { listenOnBoth, type MissedAddress } from './localhost.ts'
 
@@ -112,7 +113,7 @@ function whyNot(host: string, port: number, error: NodeJS.ErrnoException): strin
   const place = `${host.includes(':') ? `[${host}]` : host || '*'}:${port}`
   switch (error.code) {
     case 'EADDRINUSE':
-      return `cannot listen on ${place}: the port is in use`
+      return `cannot listen on ${place}: ${PORT_IN_USE}`
     case 'EACCES':
       return `cannot listen on ${place}: permission denied`
     case 'EADDRNOTAVAIL':

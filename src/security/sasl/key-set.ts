@@ -1,21 +1,12 @@
 import { createPublicKey, type JsonWebKey } from 'node:crypto'
-import { assert } from '../../base/assert.ts'
 import { Backoff } from '../../base/backoff.ts'
 import { errorText } from '../../base/error-text.ts'
 import { JsonLimitError, parseJson } from '../../base/json/json.ts'
 import { loggable } from '../../base/loggable.ts'
-import type { Clock, Logger, Timer } from '../../env/env.ts'
+import { download } from '../../env/download.ts'
+import type { Clock, Http, Logger, Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import type { ReadFile } from '../listener-tls.ts'
-
-/**
- * Resolves to the body of a GET response, after any redirects. Rejects if the server is silent for
- * `timeoutMs`, if the body is too long, or if the status is not 200.
- */
-export type HttpGet = (
-  url: URL,
-  limits: { readonly timeoutMs: number; readonly maxBytes: number },
-) => Promise<Buffer>
 
 /** A JSON Web Key Set (RFC 7517). Has only the keys that can verify tokens. */
 export interface PublishedKeys {
@@ -33,7 +24,7 @@ export interface KeySetOptions {
   /** A file:, http: or https: URL. */
   readonly url: string
   readonly readFile: ReadFile
-  readonly httpGet: HttpGet | undefined
+  readonly http: Pick<Http, 'client'>
   readonly refreshMs: number
   readonly retryBackoffMs: number
   readonly retryBackoffMaxMs: number
@@ -168,10 +159,9 @@ export class KeySet {
   }
 
   async #read(): Promise<Buffer> {
-    const { readFile, httpGet } = this.#options
+    const { readFile, http } = this.#options
     if (this.#url.protocol === 'file:') return readFile(filePath(this.#url))
-    assert(httpGet !== undefined, 'the constructor saw it')
-    return httpGet(this.#url, { timeoutMs: GET_TIMEOUT_MS, maxBytes: MAX_KEY_SET_BYTES })
+    return download(http, this.#url, { timeoutMs: GET_TIMEOUT_MS, maxBytes: MAX_KEY_SET_BYTES })
   }
 
   /**
@@ -197,13 +187,11 @@ export class KeySet {
   }
 }
 
-function usableUrl({ url, httpGet }: KeySetOptions): URL {
+function usableUrl({ url }: KeySetOptions): URL {
   if (!URL.canParse(url)) throw new KeySetError('is not a URL')
   const parsed = new URL(url)
   const isHttp = parsed.protocol === 'http:' || parsed.protocol === 'https:'
   if (!isHttp && parsed.protocol !== 'file:') throw new KeySetError('must be file, http or https')
-  if (isHttp && httpGet === undefined)
-    throw new KeySetError('cannot be used here: HTTP is not available')
   return parsed
 }
 

@@ -5,7 +5,7 @@ import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { type SaslRules, saslRulesOf } from '../../config/like/rules/sasl.ts'
 import { type UserPassword, usersOf } from '../../config/users.ts'
-import type { Clock, Logger, Random } from '../../env/env.ts'
+import type { Clock, Http, Logger, Random } from '../../env/env.ts'
 import { logLimit } from '../../env/log-limit.ts'
 import { tokenHmac } from '../delegation-tokens.ts'
 import type { ReadFile } from '../listener-tls.ts'
@@ -13,7 +13,7 @@ import { parsePrincipal } from '../principal.ts'
 import { jaasLogin, jaasPasswords } from './configured-jaas.ts'
 import { DerivedCredentials } from './derived-credentials.ts'
 import type { SaslExchange } from './exchange.ts'
-import type { HttpGet, KeySet } from './key-set.ts'
+import type { KeySet } from './key-set.ts'
 import { ListenerTokens } from './listener-tokens.ts'
 import { OauthBearerExchange } from './oauth-bearer.ts'
 import { PlainExchange } from './plain.ts'
@@ -53,7 +53,7 @@ export interface ListenerSaslOptions {
   readonly logger: Logger
   readonly readFile: ReadFile
   /** Fetches the keys that verify tokens. Omitted if HTTP is unavailable. */
-  readonly httpGet?: HttpGet | undefined
+  readonly http: Pick<Http, 'client'>
   /** The key sets that the node has so far, by listener. A new one is added. */
   readonly keySets?: Map<string, KeySet> | undefined
   readonly credentials: ScramCredentials

@@ -2,10 +2,10 @@ import { errorText } from '../../base/error-text.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
-import type { Clock, Logger } from '../../env/env.ts'
+import type { Clock, Http, Logger } from '../../env/env.ts'
 import type { ReadFile } from '../listener-tls.ts'
 import type { Authenticated } from './exchange.ts'
-import { type HttpGet, KeySet } from './key-set.ts'
+import { KeySet } from './key-set.ts'
 import type { TokenCheck } from './token-check.ts'
 import { unverifiedClaims } from './unverified-claims.ts'
 
@@ -21,7 +21,7 @@ export interface ListenerTokensOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly readFile: ReadFile
-  readonly httpGet?: HttpGet | undefined
+  readonly http: Pick<Http, 'client'>
   readonly keySets?: Map<string, KeySet> | undefined
   readonly listener: string
 }
@@ -98,14 +98,14 @@ export class ListenerTokens {
   }
 
   #keySet(key: BrokerKey, url: string): KeySet {
-    const { clock, logger, readFile, httpGet } = this.#options
+    const { clock, logger, readFile, http } = this.#options
     try {
       return new KeySet({
         clock,
         logger,
         url,
         readFile,
-        httpGet,
+        http,
         refreshMs: this.#get('sasl.oauthbearer.jwks.endpoint.refresh.ms'),
         retryBackoffMs: this.#get('sasl.oauthbearer.jwks.endpoint.retry.backoff.ms'),
         retryBackoffMaxMs: this.#get('sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms'),

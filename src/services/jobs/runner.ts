@@ -1,5 +1,6 @@
 import { errorText } from '../../base/error-text.ts'
 import type { JsonObject } from '../../base/json/json.ts'
+import { WORKER_FAILED } from '../../base/known-phrases.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Logger, Timer } from '../../env/env.ts'
 import type { OwnerRights } from '../owners.ts'
@@ -167,11 +168,11 @@ export class Runner {
     if (kind.permanentFailures?.includes(cause)) {
       if (cause === 'denied') this.#lacking = rights
       const awaited = cause === 'denied' ? 'the right' : 'a restart'
-      logger.warn({ awaited, ...fields }, 'a worker has failed, and waits')
+      logger.warn({ awaited, ...fields }, `${WORKER_FAILED}, and waits`)
       this.#set({ state: 'failed', lastError })
       return
     }
-    logger[isNew ? 'warn' : 'debug'](fields, 'a worker has failed, and is started again')
+    logger[isNew ? 'warn' : 'debug'](fields, `${WORKER_FAILED}, and is started again`)
     const restarts = this.#status.restarts + 1
     this.#set({ state: 'retrying', restarts, lastError })
     const maxMs = MAX_PAUSES_MS[cause]

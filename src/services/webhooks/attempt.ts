@@ -1,4 +1,5 @@
 import type { KeyObject } from 'node:crypto'
+import { slowestTransferMs } from '../../base/slow-link.ts'
 import { version } from '../../base/version.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { OutgoingHttp } from '../../env/env.ts'
@@ -8,8 +9,6 @@ import type { WebhookContext } from './context.ts'
 import { DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS } from './settings.ts'
 import { signatures, signingKey } from './signature.ts'
 import { type Subscription, webhookIdOf } from './subscription.ts'
-
-const SLOWEST_BYTES_PER_SECOND = 4_096
 
 export interface Message {
   readonly record: ReceivedRecord
@@ -49,8 +48,7 @@ export function attempt(
 /** The default timeout grows for a large body on a slow link. Any other is the user's choice. */
 function timeoutOf({ timeoutMs }: Subscription, body: Buffer): number {
   if (timeoutMs !== DEFAULT_TIMEOUT_MS) return timeoutMs
-  const uploadMs = Math.ceil((1_000 * body.length) / SLOWEST_BYTES_PER_SECOND)
-  return Math.min(Math.max(timeoutMs, uploadMs), MAX_TIMEOUT_MS)
+  return Math.min(Math.max(timeoutMs, slowestTransferMs(body.length)), MAX_TIMEOUT_MS)
 }
 
 /** Builds a signed request. Its timestamp is `realMs`, since receivers check it by their clocks. */

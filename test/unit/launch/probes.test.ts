@@ -30,7 +30,7 @@ async function startNode(settings: Settings, network: Network = real, disk = new
   const config = BrokerConfig.of({ 'ottla.storage': 'memory', ...settings })
   const env = { clock, random: new NodeRandom(), disk, http: nodeHttp, network, logger }
   const clocks = { clusterClock: clock, connectionClock }
-  const options = { env, config, dataDirs: ['/data'], httpGet: nodeHttp.get }
+  const options = { env, config, dataDirs: ['/data'] }
   const broker = await Broker.start({ ...options, ...clocks })
   const port = new MetricsPort(0, clock, watchProcess())
   const url = await port.open(env, { host: HOST, allowed: allowedBy(config) }, () =>

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { BACKLOG_LIMIT } from '../../../base/known-phrases.ts'
 import { loggable } from '../../../base/loggable.ts'
 import type { Clock, Logger, Timer } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
@@ -304,6 +305,6 @@ function pauseWithin({ paused }: Hold, clock: Clock, ms: number): Promise<void> 
 function reasonOf({ holders, maxBytes }: PartitionBacklog): string {
   const { groupId = '', bytes, position } = holders[0] ?? {}
   const state = position?.offset === -1 ? 'has no offset yet, and so ' : ''
-  const backlog = `${bytes} bytes left to read, more than ottla.backlog.max.bytes (${maxBytes})`
+  const backlog = `${bytes} bytes left to read, more than ${BACKLOG_LIMIT} (${maxBytes})`
   return `the group ${loggable(groupId)} ${state}has ${backlog}`
 }

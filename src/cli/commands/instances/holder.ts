@@ -1,3 +1,4 @@
+import { IN_USE_BY, PORT_IN_USE } from '../../../base/known-phrases.ts'
 import { allInstances, currentFolder } from './find.ts'
 import { brokersOf, type Instance, isAlive, isDetached, orNothing } from './instance-file.ts'
 
@@ -13,7 +14,9 @@ export function howToEnd(instance: Instance, verb = 'runs'): string {
 
 /** Adds to the reason of a failed start which instance has the port or the directory, if one has. */
 export function withHolder(reason: string): string {
-  const [, port, pid] = /(:\d+): the port is in use|in use by process (\d+)/.exec(reason) ?? []
+  const [beforePort = '', afterPort] = reason.split(`: ${PORT_IN_USE}`)
+  const port = afterPort === undefined ? undefined : beforePort.slice(beforePort.lastIndexOf(':'))
+  const pid = /^\d+/.exec(reason.split(`${IN_USE_BY} process `)[1] ?? '')?.[0]
   if (port === undefined && pid === undefined) return reason
   const holds = (it: Instance) => {
     const addresses = [...brokersOf(it), ...Object.values(it.services ?? {}).flat()]

@@ -1,3 +1,4 @@
+import { WORKER_FAILED } from '../../../base/known-phrases.ts'
 import { didYouMean } from '../../../base/nearest.ts'
 import { ConfigError, type Setting } from '../../../config/config-error.ts'
 import { brokerKeyRows } from '../../../config/keys.ts'
@@ -59,7 +60,7 @@ export const command: ClientCommand = {
           ...logging,
           // A failed worker is not logged here, since `follow` reports it.
           warn: (fields, message) => {
-            if (!message.startsWith('a worker has failed')) logging.warn?.(fields, message)
+            if (!message.startsWith(WORKER_FAILED)) logging.warn?.(fields, message)
           },
         }).catch((error: unknown) => {
           throw error instanceof ConfigError ? new UsageError(error.message) : error

@@ -131,7 +131,7 @@ export async function connectApi(
   const url = await findService(SERVICE, client, options, context)
   return new ConnectApi((method, path, json) =>
     callGateway(url, access, method, path, json).catch((error: unknown) => {
-      if (error instanceof NetworkError && error.message.includes('certificate')) {
+      if (error instanceof NetworkError && error.code === 'ECERT') {
         throw new ToolFailure(`cannot use the worker at ${url}: ${error.message}\n${TLS_ADVICE}`)
       }
       if (!(error instanceof GatewayRefusal)) throw failureOf(error, SERVICE, url)

@@ -1,4 +1,5 @@
 import { isObject, type JsonObject, parsedJson } from '../../../base/json/json.ts'
+import { NOT_STOPPED } from '../../../base/known-phrases.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import type {
   InfoData,
@@ -72,7 +73,7 @@ const offsets: Run = async (api, options, context) => {
   }
   const change = (method: string, json?: JsonObject) =>
     api.about(name, method, '/offsets', json).catch((error: unknown) => {
-      if (!(error instanceof Refused && error.message.includes('STOPPED state'))) throw error
+      if (!(error instanceof Refused && error.message.includes(NOT_STOPPED))) throw error
       throw new ToolFailure(`only a stopped connector can change: ${ottla('connector stop', name)}`)
     })
   if (options.has('reset')) return done(`reset the offsets of ${name}`, await change('DELETE'))

@@ -1,4 +1,5 @@
 /** Calls IoT Hub's HTTP routes on the MQTT port, for the commands of `ottla device`. */
+import { NEEDS } from '../../../base/known-phrases.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { callGateway, GatewayRefusal } from '../../../embed/gateway-call.ts'
 import { DEVICE_ID_RULE, isDeviceId } from '../../../gateways/mqtt/iot-hub/devices/device-id.ts'
@@ -59,7 +60,7 @@ export async function deviceApi(
       return (await callGateway(url, access, method, path, body, timeoutMs)) as Answer
     } catch (error) {
       // IoT Hub also answers 401 for a missing right, so such a message is kept.
-      const namesRight = error instanceof GatewayRefusal && error.message.includes(' needs ')
+      const namesRight = error instanceof GatewayRefusal && error.message.includes(NEEDS)
       throw namesRight ? new ToolFailure(error.message) : failureOf(error, GATEWAY, url)
     }
   }

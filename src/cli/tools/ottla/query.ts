@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { AT_LINE } from '../../../base/known-phrases.ts'
 import { withoutSecretOptions } from '../../../base/secrets.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { fileText } from '../../../config/file-text.ts'
@@ -143,7 +144,7 @@ async function sendScript(
   const call = await callerOf(client, options, context)
   type Answer = QueryData & { isNew: boolean; isReplaced?: boolean }
   return call<Answer>('PUT', '', { sql, replace: verb === 'replace' }).catch((error) => {
-    const isInFile = error instanceof ToolFailure && error.message.startsWith('line ')
+    const isInFile = error instanceof ToolFailure && error.message.startsWith(AT_LINE)
     throw isInFile && path !== undefined && path !== '-'
       ? new ToolFailure(`${path}: ${error.message}`)
       : error

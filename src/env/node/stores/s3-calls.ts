@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { HeadBucketCommand, S3Client } from '@aws-sdk/client-s3'
 import { HttpRequest } from '@smithy/core/protocols'
 import { assert } from '../../../base/assert.ts'
+import { slowestTransferMs } from '../../../base/slow-link.ts'
 import { ObjectStoreError, type ObjectStoreSettings } from '../../object-store.ts'
 import { checkedLookup, checkIfAddress } from './checked-addresses.ts'
 import { S3Credentials } from './s3-credentials.ts'
@@ -19,8 +20,6 @@ export interface S3Timeouts {
 }
 
 const TIMEOUTS: S3Timeouts = { silenceMs: 15_000, perMibMs: 10_000, busyMs: 1_000 }
-/** While the store answers other calls, an upload gets this many times `perMibMs`: 4 KiB/s. */
-const SLOW_LINK_FACTOR = 25
 const MAX_BUSY_ATTEMPTS = 4
 const CONNECT_MS = 5_000
 const MAX_SOCKETS = 128
@@ -59,8 +58,8 @@ export class S3Calls {
       new ObjectStoreError('unavailable', `cannot ${call.action} in ${url}: ${reason}`)
     if (this.#isClosed) return Promise.reject(unavailable('the store is closed'))
     const { silenceMs, perMibMs } = this.#timeouts
-    const uploadMs = Math.ceil((perMibMs * (call.sizeBytes ?? 0)) / 2 ** 20)
-    const limitMs = silenceMs + uploadMs
+    const { sizeBytes = 0 } = call
+    const limitMs = silenceMs + Math.ceil((perMibMs * sizeBytes) / 2 ** 20)
     return new Promise((resolve, reject) => {
       const controller = new AbortController()
       const end = () => {
@@ -77,7 +76,7 @@ export class S3Calls {
       let waitedMs = 0
       const timer = setTimeout(async () => {
         waitedMs += limitMs
-        const mayBeSlow = !waiting.isForSource && waitedMs < SLOW_LINK_FACTOR * uploadMs
+        const mayBeSlow = !waiting.isForSource && waitedMs < slowestTransferMs(sizeBytes)
         const isSlow = mayBeSlow && (await this.#answers())
         if (!this.#running.has(abort)) return
         if (isSlow) timer.refresh()

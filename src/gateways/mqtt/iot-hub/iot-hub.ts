@@ -1,3 +1,4 @@
+import { NEEDS } from '../../../base/known-phrases.ts'
 import { onceResolved } from '../../../base/once-resolved.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { topicExists } from '../../../client/topic-existence.ts'
@@ -139,7 +140,7 @@ export class IotHub {
     const name = printPrincipal(principal)
     // Where nobody logs in, anybody can take any client id, and the rules keep nothing secret.
     if (name === printPrincipal(ANONYMOUS) || !this.#confinement?.appliesTo(name)) return
-    const message = `${name} needs to be in ottla.mqtt.unconfined.users for this`
+    const message = `${name}${NEEDS}to be in ottla.mqtt.unconfined.users for this`
     throw new HubError('IotHubUnauthorizedAccess', message)
   }
 

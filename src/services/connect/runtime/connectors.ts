@@ -1,3 +1,4 @@
+import { NOT_STOPPED } from '../../../base/known-phrases.ts'
 import { PatternBudget } from '../../../base/pattern-size.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { LimitUse } from '../../../config/limit-use.ts'
@@ -345,7 +346,7 @@ export class Connectors {
       const how = 'Stop it first, with PUT /connectors/{connector}/stop'
       throw new HttpError(
         400,
-        `Connectors must be in the STOPPED state to have their offsets changed. ${how}`,
+        `Connectors must be in the ${NOT_STOPPED} to have their offsets changed. ${how}`,
       )
     }
     const commits = connector.type === 'sink' ? [groupOf(name)] : []

@@ -1,5 +1,6 @@
 import { errorText } from '../../../base/error-text.ts'
 import { isObject, parsedJson } from '../../../base/json/json.ts'
+import { AT_LINE } from '../../../base/known-phrases.ts'
 
 /** A position in SQL. The line and the column count from 1, the column in characters. */
 export interface TextPosition {
@@ -16,7 +17,7 @@ export class SqlError extends Error {
   readonly column: number | undefined
 
   constructor(reason: string, place?: TextPosition, options?: ErrorOptions) {
-    super(place ? `line ${place.line}, column ${place.column}: ${reason}` : reason, options)
+    super(place ? `${AT_LINE}${place.line}, column ${place.column}: ${reason}` : reason, options)
     this.reason = reason
     this.line = place?.line
     this.column = place?.column

@@ -8,7 +8,8 @@ import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { httpGet, redirected } from '../../../../src/env/node/http-get.ts'
+import { download, redirected } from '../../../../src/env/download.ts'
+import { nodeHttp } from '../../../../src/env/node/http.ts'
 import { SaslFailure } from '../../../../src/security/sasl/exchange.ts'
 import { KeySet } from '../../../../src/security/sasl/key-set.ts'
 import { OauthBearerExchange } from '../../../../src/security/sasl/oauth-bearer.ts'
@@ -406,7 +407,10 @@ describe('keys fetched by HTTP', () => {
     expect(await refusalOf(broker, token())).toBeUndefined()
     expect(new Set(logins)).toEqual(new Set([undefined]))
     const get = (path: string) =>
-      httpGet(new URL(`http://${first}${path}`), { timeoutMs: 30_000, maxBytes: 1 << 20 })
+      download(nodeHttp, new URL(`http://${first}${path}`), {
+        timeoutMs: 30_000,
+        maxBytes: 1 << 20,
+      })
     await expect(get('/file')).rejects.toThrow('other than HTTP or HTTPS')
     await expect(get('/loop')).rejects.toThrow('more than 5 times')
     const secure = new URL(`https://${first}/`)
@@ -477,10 +481,15 @@ describe('keys fetched by HTTP', () => {
       logger: recordingLogger(log),
       url: 'https://issuer.test/keys',
       readFile: () => Buffer.alloc(0),
-      httpGet: async () => {
-        requested++
-        if (content === undefined) throw new Error('unreachable')
-        return Buffer.from(content)
+      http: {
+        client: async () => ({
+          async request() {
+            requested++
+            if (content === undefined) throw new Error('unreachable')
+            return { status: 200, header: () => undefined, body: Buffer.from(content) }
+          },
+          close() {},
+        }),
       },
       refreshMs: 60_000,
       retryBackoffMs: 100,
@@ -507,11 +516,34 @@ describe('keys fetched by HTTP', () => {
     expect(unreadable()).toHaveLength(1)
   })
 
+  test('are asked for as the user of their URL, and not waited for while they trickle', async () => {
+    const server = createServer(({ url, headers }, response) => {
+      if (url === '/') return void response.end(JSON.stringify(headers))
+      let left = 100
+      const timer = setInterval(() => (left-- > 0 ? response.write('x') : response.end()), 30)
+      response.on('close', () => clearInterval(timer))
+    })
+    await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
+    cleanUp.push(() => server.close())
+    const url = new URL(`http://ann:p%40ss@127.0.0.1:${(server.address() as AddressInfo).port}`)
+    const sent = JSON.parse(
+      `${await download(nodeHttp, url, { timeoutMs: 30_000, maxBytes: 999 })}`,
+    )
+    expect([sent.authorization, sent['content-length']]).toEqual([
+      `Basic ${btoa('ann:p@ss')}`,
+      undefined,
+    ])
+    const trickling = download(nodeHttp, new URL('slow', url), { timeoutMs: 500, maxBytes: 100 })
+    await expect(trickling).rejects.toThrow(/incomplete|no answer/)
+  })
+
   test('have a size limit', async () => {
     const url = new URL(await serve(() => ({ status: 200, body: 'x'.repeat(1_000) })))
     const within = { timeoutMs: 30_000, maxBytes: 1_000 }
-    expect(await httpGet(url, within)).toHaveLength(1_000)
-    await expect(httpGet(url, { ...within, maxBytes: 999 })).rejects.toThrow(/more than 999/)
+    expect(await download(nodeHttp, url, within)).toHaveLength(1_000)
+    await expect(download(nodeHttp, url, { ...within, maxBytes: 999 })).rejects.toThrow(
+      /more than 999/,
+    )
     const silent = createServer(() => undefined)
     await new Promise<void>((listening) => silent.listen(0, '127.0.0.1', listening))
     cleanUp.push(() => {
@@ -519,7 +551,10 @@ describe('keys fetched by HTTP', () => {
       silent.close()
     })
     const { port } = silent.address() as AddressInfo
-    const late = httpGet(new URL(`http://127.0.0.1:${port}/`), { ...within, timeoutMs: 50 })
+    const late = download(nodeHttp, new URL(`http://127.0.0.1:${port}/`), {
+      ...within,
+      timeoutMs: 50,
+    })
     await expect(late).rejects.toThrow(/no answer within 50 ms/)
   })
 })

@@ -1,4 +1,5 @@
 import { isObject, type JsonObject } from '../../../../base/json/json.ts'
+import { NEEDS } from '../../../../base/known-phrases.ts'
 import type { HttpRequest, HttpResponse } from '../../../../env/env.ts'
 import type { EndUser } from '../../../../http/listener-security.ts'
 import { jsonOfBody, readText } from '../../../../http/request-body.ts'
@@ -52,7 +53,7 @@ export function demand(
 ): void {
   if (user.may(Operation[operation], type, name)) return
   const resource = type === ResourceType.CLUSTER ? 'the cluster' : `the topic ${name}`
-  const message = `${printPrincipal(user.principal)} needs ${operation} on ${resource} for this`
+  const message = `${printPrincipal(user.principal)}${NEEDS}${operation} on ${resource} for this`
   throw new HubError('IotHubUnauthorizedAccess', message)
 }
 

@@ -164,12 +164,12 @@ export class RegistryClient {
     const { status, body: bytes } = await request.catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
       const message = `cannot reach the schema registry at ${base}: ${error.message}`
-      if (/certificate/i.test(error.message)) {
+      if (error.code === 'ECERT') {
         throw new ConnectError(
           `${message}. For a CA of your own, set ${this.setting}.schema.registry.ssl.truststore.certificates.`,
         )
       }
-      const isPermanent = error.code === 'EACCES' || error.message.startsWith('TLS')
+      const isPermanent = error.code === 'EACCES' || error.code === 'ETLS'
       throw isPermanent ? new ConnectError(message) : new RetriableError(message)
     })
     if (bytes === undefined || status >= 500 || status === 408 || status === 429) {
