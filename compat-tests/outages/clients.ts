@@ -294,6 +294,8 @@ async function identityProvider(): Promise<Client> {
     children.push(child)
     child.stdout.on('data', (bytes) => (output.stdout += bytes))
     child.stderr.on('data', (bytes) => (output.stderr += bytes))
+    // A command that has never had a token gives up, and its job is run again.
+    child.on('exit', (code) => code === 1 && line.startsWith('produce') && run(line, scope))
   }
   run('consume items --from start --group readers', 'consume')
   return {

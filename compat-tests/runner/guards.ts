@@ -290,6 +290,12 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'tests-options-part': OPTIONS,
   'tests-embed': ['src/embed/', 'src/launch/', ...PACKAGE],
   'tests-docs': ['README.md', 'docs/', 'examples/', 'src/cli/', 'src/embed/', ...PACKAGE],
+  'tests-look-alikes': [
+    'src/embed/',
+    'src/mirror/',
+    'src/client/',
+    'src/broker/clock-comparison.ts',
+  ],
   'tests-mirror': ['src/mirror/', ...broker('mirror/'), 'src/client/'],
   'tests-services': SERVICES,
   'tests-console': SERVICES,

@@ -29,6 +29,7 @@ export const TEST_GROUPS: Readonly<Record<string, readonly string[]>> = {
   'tests-tools': ['unit/cli/tools/', 'slow/cli/'],
   'tests-options': ['slow/options/'],
   'tests-embed': ['unit/embed/', 'slow/embed/'],
+  'tests-look-alikes': ['slow/look-alikes/'],
   'tests-docs': ['docs/', 'slow/docs/'],
   'tests-mirror': ['unit/mirror/', 'slow/mirror/'],
   'tests-services': ['unit/services/', 'slow/secrets', 'slow/service-process', 'slow/webhooks'],

@@ -8,7 +8,7 @@ it('each safeguard names a test that exists', () => {
     .split('\n')
     .filter((line) => line.startsWith('| ') && !/^\| (rule|---) /.test(line))
   const untested = rows.filter((row) => {
-    const [, path, title = ''] = /\| `(test\/[^`]+)`: ([^|]+) \|$/.exec(row) ?? []
+    const [, path, title = ''] = /\| `((?:test|compat-tests)\/[^`]+)`: ([^|]+) \|$/.exec(row) ?? []
     return path === undefined || !read(path).includes(title)
   })
   expect([rows.length > 20, untested]).toEqual([true, []])

@@ -23,3 +23,14 @@ it('the changelog has a section for this release, and names each recorded one', 
   expect(page).toContain(`\n## ${version}\n`)
   expect(RELEASES.filter((commit) => !page.includes(commit))).toEqual([])
 })
+
+it('from 0.7.0 on, an upgrade step is for operators or a corrected result', () => {
+  const [newer = ''] = read('CHANGELOG.md').split('\n## 0.6.0\n')
+  const steps = newer.split(/^#{2,3} /m).filter((part) => part.startsWith('Upgrade steps'))
+  const parts = steps.flatMap((part) => part.split(/^#### /m))
+  const others = parts.filter((part) => !/^(What operators do|Corrected results)\n/.test(part))
+  expect(parts.length).toBeGreaterThan(others.length)
+  expect(others.filter((part) => !part.startsWith('Upgrade steps') || /^- /m.test(part))).toEqual(
+    [],
+  )
+})
