@@ -23,16 +23,3 @@ export function parseStoreUrl(url: string): StoreLocation | undefined {
   // In a file URL on Windows, a slash precedes the drive letter.
   return { folder: folder.replace(/^\/(?=[a-z]:[\\/])/i, '') }
 }
-
-/** Returns why a bucket cannot be used. The AWS SDK tells directory buckets by these suffixes. */
-export function refusalOfBucket(bucket: string): string | undefined {
-  if (!/--xa?-s3$/.test(bucket)) return undefined
-  return 'names a directory bucket (S3 Express One Zone), which takes no Content-MD5 and lists its objects in no order. Use a general purpose bucket'
-}
-
-/** Returns why a text cannot be the URL of a store, in words that follow its name. */
-export function refusalOfStoreUrl(url: string): string | undefined {
-  const location = parseStoreUrl(url)
-  if (location === undefined) return `must be ${STORE_URL_FORMS}`
-  return 'bucket' in location ? refusalOfBucket(location.bucket) : undefined
-}

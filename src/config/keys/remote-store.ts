@@ -1,5 +1,5 @@
 import { parseHttpUrl } from '../../base/http-url.ts'
-import { refusalOfStoreUrl } from '../../base/store-url.ts'
+import { parseStoreUrl, STORE_URL_FORMS } from '../../base/store-url.ts'
 import { isFileUrl } from '../value-forms.ts'
 import type { BrokerKeyRows } from './row.ts'
 
@@ -8,7 +8,7 @@ export const remoteStoreKeys = {
     type: 'string',
     scope: 'cluster',
     default: null,
-    check: (value) => refusalOfStoreUrl(value.trim()),
+    check: (value) => (parseStoreUrl(value.trim()) ? undefined : `must be ${STORE_URL_FORMS}`),
     namesPath: isFileUrl,
     doc: 'Where tiered topics and the backup of the cluster are stored: s3://BUCKET/PREFIX, or file:PATH for a folder that all nodes share.',
   },

@@ -322,11 +322,17 @@ describe('a store in S3', () => {
     await expect(store.write('m', Buffer.alloc(2 ** 20))).rejects.toThrow('no response for 1 s')
   })
 
-  it('refuses a directory bucket', async () => {
-    const { endpoint } = await S3Server.start()
-    const open = (url: string) => openObjectStore({ url, endpoint, credentials })
-    await expect(open('s3://b--use1-az4--x-s3/a')).rejects.toThrow('takes no Content-MD5')
-    closing(await open('s3://b--x-s3-copy/a--x-s3'))
+  it('uses a directory bucket on a server that takes Content-MD5', async () => {
+    const server = await S3Server.start()
+    const parts = ['SessionToken', 'SecretAccessKey', 'AccessKeyId'].map((it) => `<${it}>a</${it}>`)
+    const session = `<Credentials>${parts.join('')}<Expiration>2100-01-01T00:00:00Z</Expiration></Credentials>`
+    server.intercept = ({ url }, response) =>
+      url!.includes('?session') &&
+      Boolean(response.end(`<CreateSessionResult>${session}</CreateSessionResult>`))
+    const url = 's3://b--use1-az4--x-s3'
+    const store = closing(await openObjectStore({ url, endpoint: server.endpoint, credentials }))
+    await store.write('a', Buffer.from('one'))
+    expect([...server.objects.values()]).toEqual([Buffer.from('one')])
   })
 
   it('aborts an upload of which a part is refused', async () => {

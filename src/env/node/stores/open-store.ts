@@ -1,11 +1,10 @@
-import { parseStoreUrl, refusalOfStoreUrl } from '../../../base/store-url.ts'
+import { parseStoreUrl, STORE_URL_FORMS } from '../../../base/store-url.ts'
 import { ObjectStoreError, type OpenObjectStore } from '../../object-store.ts'
 
 export const openObjectStore: OpenObjectStore = async (settings) => {
   const location = parseStoreUrl(settings.url)
-  const refusal = refusalOfStoreUrl(settings.url)
-  if (location === undefined || refusal !== undefined) {
-    throw new ObjectStoreError('settings', `the URL of a store ${refusal}`)
+  if (location === undefined) {
+    throw new ObjectStoreError('settings', `the URL of a store must be ${STORE_URL_FORMS}`)
   }
   if ('folder' in location) {
     const { FileStore } = await import('./file-store.ts')

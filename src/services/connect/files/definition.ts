@@ -1,5 +1,5 @@
 import { parseHttpUrl } from '../../../base/http-url.ts'
-import { parseStoreUrl, refusalOfBucket } from '../../../base/store-url.ts'
+import { parseStoreUrl } from '../../../base/store-url.ts'
 import { CANNED_ACLS, ENCRYPTIONS } from '../../../env/object-store.ts'
 import { isTimeZone } from '../data/local-time.ts'
 import type {
@@ -208,7 +208,6 @@ function storeProblems(config: Config): Rule[] {
   const { 'store.url': url, 's3.bucket.name': bucket, 's3.region': region } = config
   const isFolder = url !== undefined && /^file:/i.test(url)
   const isValid = url === undefined || (isFolder ? parseStoreUrl(url) : endpointOf(url))
-  const refusal = refusalOfBucket(bucket ?? '')
   const [hasId, hasSecret] = ['access.key.id', 'secret.access.key'].map((k) => `aws.${k}` in config)
   return [
     [!isValid, 'store.url', 'Expected http(s)://HOST[:PORT] without a user, or file:///FOLDER.'],
@@ -217,7 +216,6 @@ function storeProblems(config: Config): Rule[] {
       's3.bucket.name',
       'Expected the bare name of a bucket. For a folder, set store.url to file:///FOLDER.',
     ],
-    [refusal !== undefined, 's3.bucket.name', `It ${refusal}.`],
     [(config['s3.endpoint'] ?? url) !== url, 's3.endpoint', 'Name the store in store.url.'],
     [isFolder && bucket !== undefined, 's3.bucket.name', 'A folder has no bucket: leave it out.'],
     [!/^[a-z0-9-]*$/i.test(region ?? ''), 's3.region', 'Expected a name such as eu-west-1.'],
