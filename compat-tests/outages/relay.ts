@@ -20,6 +20,8 @@ export class Relay {
   bytesPerSecond = Infinity
   /** Called before the next bytes of a client are passed on. */
   onRequest: (() => void) | undefined
+  /** Each new connection is silent for this long, as with a server that has to wake up. */
+  delayMs = 0
   #isSilent = false
   readonly #links = new Set<Link>()
   readonly #server = createServer((client) => this.#join(client))
@@ -43,8 +45,18 @@ export class Relay {
   }
 
   refuse(): void {
-    this.#server.close()
+    this.drain()
     this.reset()
+  }
+
+  /** The open connections go on, and new ones are refused. */
+  drain(): void {
+    this.#server.close()
+  }
+
+  /** The open connections go on, and new ones get no answer. */
+  queue(): void {
+    this.#isSilent = true
   }
 
   reset(): void {
@@ -62,7 +74,7 @@ export class Relay {
 
   /** New connections are silent too, as with a machine that has lost power. */
   silence(): void {
-    this.#isSilent = true
+    this.queue()
     this.silenceOpen()
   }
 
@@ -84,6 +96,7 @@ export class Relay {
 
   #pass(link: Link, from: Socket, to: Socket): void {
     const queue = new SerialQueue()
+    if (this.delayMs > 0) void queue.run(() => sleep(this.delayMs))
     from.on('close', () => queue.run(async () => link.isSilent || to.end()))
     from.on('data', (chunk: Buffer) =>
       queue.run(async () => {

@@ -5,8 +5,10 @@ import { openObjectStore } from '../../src/env/node/stores/open-store.ts'
 import { selfSigned } from '../../src/security/self-signed.ts'
 import { connect } from '../../src/services/connect/postgres/connection.ts'
 import { loginOf } from '../../src/services/connect/postgres/sink/jdbc-url.ts'
+import { Sessions } from '../../src/services/connect/postgres/source/sessions.ts'
 import { startPgBouncer } from '../servers/pgbouncer.ts'
 import { type Postgres, startPostgres } from '../servers/postgres.ts'
+import { startStandby } from '../servers/standby.ts'
 import { within } from '../servers/until.ts'
 import { Relay } from './relay.ts'
 
@@ -28,7 +30,7 @@ export async function statementChecks(): Promise<Record<string, () => Promise<vo
   const [server, other] = [await serverWithTls(), await startPostgres({ fsync: 'off' })]
   const pooler = await startPgBouncer(server, 'transaction')
   let count = 0
-  const open = async (ports: number | number[], query = '', database = 'postgres') => {
+  const setUp = (ports: number | number[], query = '', database = 'postgres') => {
     const hosts = [ports].flat().map((port) => `${server.host}:${port}`)
     const url = `postgresql://${server.user}:${server.password}@${hosts}/${database}?${query}`
     const told: (string | null)[] = []
@@ -40,8 +42,18 @@ export async function statementChecks(): Promise<Record<string, () => Promise<vo
       openStore: openObjectStore,
       heldUp: (reason: string | null) => told.push(reason),
     }
-    const login = loginOf({ 'connection.url': url }, 'user')
-    return Object.assign(await connect(context, login.server), { told })
+    return { context, server: loginOf({ 'connection.url': url }, 'user').server, told }
+  }
+  const open = async (...given: Parameters<typeof setUp>) => {
+    const { context, server, told } = setUp(...given)
+    return Object.assign(await connect(context, server), { told })
+  }
+  /** Opens a source's second connection, which goes only to the host of its first. */
+  const openForSource = async (...ports: number[]) => {
+    const { context, server } = setUp(ports)
+    const sessions = new Sessions(context as never, { slot: 'slot', server } as never)
+    await sessions.open()
+    return sessions.open()
   }
   const isCut = (work: Promise<unknown>, message: RegExp, limitMs = 20_000) =>
     rejects(within('the cut', work, limitMs), { name: 'RetriableError', message })
@@ -73,37 +85,52 @@ export async function statementChecks(): Promise<Record<string, () => Promise<vo
       await Promise.all(connections.map((connection) => connection.query(LONG)))
     },
 
-    async 'socketTimeout cuts a long statement, but no idle connection'() {
-      const [busy, idle] = [
-        await open(server.port, 'socketTimeout=2'),
-        await open(server.port, 'socketTimeout=1'),
-      ]
-      await isCut(busy.query(LONG), /socketTimeout=2/, 10_000)
-      await idle.query('select')
-    },
-
-    async 'connectTimeout and loginTimeout end the wait for a host'() {
-      const relay = await Relay.to(server.port)
-      relay.silence()
-      await isCut(open(relay.port, 'connectTimeout=1'), /no answer in 1 second$/, 8_000)
+    async 'connectTimeout and loginTimeout say when the next host is tried'() {
+      const silent = await Relay.to(server.port)
+      silent.silence()
       const slow = await Relay.to(server.port)
-      slow.bytesPerSecond = 100
-      await isCut(open(slow.port, 'connectTimeout=2&loginTimeout=3'), /no answer in 3 seconds/)
+      slow.bytesPerSecond = 20
+      const opened = [
+        open([silent.port, other.port], 'connectTimeout=1'),
+        open([slow.port, other.port], 'loginTimeout=3'),
+      ]
+      for (const next of await within('the next host', Promise.all(opened), 9_000))
+        equal(next.server.port, other.port)
     },
 
-    async 'a session is cut when its address leads to another server'() {
-      const relay = await Relay.to(pooler.port)
+    async 'a session is cut when its address leads to a promoted standby'() {
+      const standby = await startStandby(other)
+      const relay = await Relay.to(other.port)
       const connection = await open(relay.port)
       relay.silenceOpen()
-      relay.target = other.port
+      relay.target = (await standby.promote()).port
       await isCut(connection.query('select'), /no longer has the session/)
+    },
+
+    async 'socketTimeout spares the second look at a session that is gone'() {
+      const relay = await Relay.to(pooler.port)
+      const connection = await open(relay.port, 'socketTimeout=2')
+      relay.silenceOpen()
+      await isCut(connection.query('select'), /no longer has the session/, 7_500)
+    },
+
+    async 'a source leaves a silent primary for another host, or for another cluster'() {
+      const [first, only] = [await Relay.to(server.port), await Relay.to(server.port)]
+      const connections = [
+        await openForSource(first.port, other.port),
+        await openForSource(only.port),
+      ]
+      first.silence()
+      only.silenceOpen()
+      only.target = other.port
+      await Promise.all(connections.map((each) => isCut(each.query('select'), /has been replaced/)))
     },
 
     async 'a silent primary is left for the next host'() {
       const relay = await Relay.to(server.port)
       const connection = await open([relay.port, other.port])
       relay.silence()
-      await isCut(connection.query('select'), /takes no other connection/)
+      await isCut(connection.query('select'), /has been replaced/)
       const next = await within('the next host', open([relay.port, other.port]), 15_000)
       equal(next.server.port, other.port)
     },

@@ -24,12 +24,29 @@ export interface ConnectionOptions {
   readonly settings?: ServerSettings
   /** True gives a notice while a statement takes long on a live server. */
   readonly tellsOfWork?: boolean
+  /** Where a new task would look for the primary, if `server` has only one of these hosts. */
+  readonly candidates?: Server
+  /** True if no load balancer can spread the work over clusters, as that of a slot. */
+  readonly needsOneCluster?: boolean
 }
 
 interface LoginOptions extends ConnectionOptions {
-  /** Set for a connection that only looks for a silent session, at that session's address. */
-  readonly probe?: { readonly address: string; readonly sockets: Socket[] }
+  /** True for a connection that only looks for a silent session. */
+  readonly isProbe?: boolean
+  /** True gives up early, since another host may be the primary. */
+  readonly isFirstRound?: boolean
 }
+
+/** How a probe finds a session. */
+interface Session extends ConnectionOptions {
+  readonly server: Server
+  readonly cluster: Cluster | undefined
+  /** SQL for its rows in `pg_stat_activity`. */
+  readonly condition: string
+}
+
+/** A primary and its standbys have the same `id`, which a restore keeps too. */
+type Cluster = { readonly id: string; readonly standby: 't' | 'f' }
 
 /** Settings of PostgreSQL. Those that are undefined, or unknown to the server, are left out. */
 type ServerSettings = Readonly<Record<string, string | undefined>>
@@ -38,7 +55,7 @@ type ServerSettings = Readonly<Record<string, string | undefined>>
 export type TextRow = Readonly<Record<string, string | null>>
 
 const LOGIN_SECONDS = 30
-/** The time for the first byte from one of several hosts, and for a whole probe. */
+/** The time for the first byte from one of several hosts, and for a probe of one host. */
 const ANSWER_SECONDS = 10
 const GOODBYE_TIMEOUT_MS = 1_000
 
@@ -60,6 +77,8 @@ const SESSION = {
 type Socket = Awaited<ReturnType<typeof driverSocket>>
 
 const OWN_NAME = `select pg_catalog.current_setting('application_name') as name`
+const CLUSTER = `select system_identifier as id, pg_catalog.pg_is_in_recovery() as standby
+  from pg_catalog.pg_control_system()`
 const AS_TEXT = { getTypeParser: () => (text: string) => text }
 
 /**
@@ -71,6 +90,8 @@ export class Connection {
   /** The driver's client, for COPY and replication. Pass its errors through `explain`. */
   readonly client: Client
   readonly server: Server
+  /** True once `close` has been called. */
+  isClosed = false
   readonly #context: ConnectionContext
   /** The error that has ended the session. The errors of later queries do not name that cause. */
   #failure: unknown
@@ -111,20 +132,21 @@ export class Connection {
     const pid = Number(session?.['pid'])
     if (!options.isReplication && pid !== this.client.processID)
       this.#localSettings = settingsQuery(settings, true)
+    const cluster = await clusterOf(this)
     // Behind a pooler this tries the settings, so that a refusal comes before any change.
     const [own] = await this.query(this.isPooled ? OWN_NAME : settingsQuery(settings, false))
     const name = pg.escapeLiteral(own?.['name'] ?? '')
-    const byName = `application_name = ${name} and backend_type = 'client backend'`
-    const condition = this.isPooled ? byName : `pid = ${pid}`
+    // After SET ROLE, the type of the login's own sessions is hidden.
+    const byName = `application_name = ${name} and backend_type is distinct from 'walsender'`
+    const condition = this.isPooled ? byName : `pid = ${pid} and usename = session_user`
     const { server, socket } = this
-    const { remoteAddress: address = server.host } = socket
     this.#watch = new SilenceWatch({
       clock: this.#context.clock,
       name: `PostgreSQL at ${server.host}:${server.port}`,
       socketTimeoutSeconds: server.timeouts?.socket,
       tellsOfWork: options.tellsOfWork ?? false,
       traffic: () => socket,
-      probe: () => findSession(this.#context, server, address, condition),
+      probe: () => findSession(this.#context, { server, cluster, condition, ...options }),
       heldUp: (reason) => this.#context.heldUp?.(reason),
       cut: (reason) => socket.destroy(new Error(reason)),
     })
@@ -170,6 +192,7 @@ export class Connection {
 
   /** Ends the session. It never rejects, and does not wait for a server that hangs. */
   async close(): Promise<void> {
+    this.isClosed = true
     const timer = this.#context.clock.after(GOODBYE_TIMEOUT_MS, this.destroy)
     await Promise.allSettled([this.client.end()])
     timer.cancel()
@@ -199,7 +222,10 @@ export class Connection {
   }
 }
 
-/** Of several hosts, it takes the first primary. The connection's `server` has only that one. */
+/**
+ * Of several hosts, it takes the first primary. The connection's `server` has only that one. A slow
+ * host is passed over in the first round, and gets its full time in the second.
+ */
 export async function connect(
   context: ConnectionContext,
   server: Server,
@@ -207,49 +233,78 @@ export async function connect(
 ): Promise<Connection> {
   if (server.otherHosts.length === 0) return connectToHost(context, server, options)
   const reasons: string[] = []
-  const timeouts = { connect: ANSWER_SECONDS, ...server.timeouts }
-  for (const { host, port } of [server, ...server.otherHosts]) {
-    let connection: Connection | undefined
-    try {
-      const one = { ...server, host, port, otherHosts: [], timeouts }
-      connection = await connectToHost(context, one, options)
-      const [row] = await connection.query('select pg_catalog.pg_is_in_recovery() as standby')
-      if (row?.['standby'] === 'f') return connection
-      reasons.push(`PostgreSQL at ${host}:${port} is a standby`)
-      await connection.close()
-    } catch (error) {
-      connection?.destroy()
-      if (!(error instanceof RetriableError)) throw error
-      reasons.push(error.message)
+  for (const isFirstRound of [true, false]) {
+    reasons.length = 0
+    for (const one of hostsOf(server)) {
+      let connection: Connection | undefined
+      try {
+        connection = await connectToHost(context, one, {
+          ...options,
+          candidates: server,
+          isFirstRound,
+        })
+        const [row] = await connection.query('select pg_catalog.pg_is_in_recovery() as standby')
+        if (row?.['standby'] === 'f') return connection
+        reasons.push(`PostgreSQL at ${one.host}:${one.port} is a standby`)
+        await connection.close()
+      } catch (error) {
+        connection?.destroy()
+        if (!(error instanceof RetriableError)) throw error
+        reasons.push(error.message)
+      }
     }
   }
   throw new RetriableError(`No host of ${server.keys.host} is a primary. ${reasons.join('. ')}`)
 }
 
-/** Asks over a new connection what the sessions do that meet this SQL `condition`. */
-async function findSession(
+function hostsOf(server: Server): Server[] {
+  const hosts = [server, ...server.otherHosts]
+  return hosts.map(({ host, port }) => ({ ...server, host, port, otherHosts: [] }))
+}
+
+/** Resolves to undefined if the server does not tell. */
+async function clusterOf(connection: Connection): Promise<Cluster | undefined> {
+  return (await connection.query<Cluster>(CLUSTER).catch(() => []))[0]
+}
+
+/** Asks the session's own host what the session does, and then the others, until one can tell. */
+async function findSession(context: ConnectionContext, session: Session): Promise<Finding> {
+  const { candidates = session.server } = session
+  const { host, port, timeouts } = session.server
+  const others = hostsOf(candidates).filter((each) => each.host !== host || each.port !== port)
+  const limits = others.length > 0 ? [timeouts?.connect, timeouts?.socket] : []
+  const seconds = Math.min(ANSWER_SECONDS, ...limits.map((limit) => limit ?? Infinity))
+  let finding = await findSessionAt(context, session, session.server, seconds)
+  for (const server of others)
+    if (finding === 'unknown') finding = await findSessionAt(context, session, server)
+  return finding
+}
+
+async function findSessionAt(
   context: ConnectionContext,
+  session: Session,
   server: Server,
-  address: string,
-  condition: string,
+  seconds = ANSWER_SECONDS,
 ): Promise<Finding> {
   const ending = new AbortController()
-  const timer = context.clock.after(ANSWER_SECONDS * 1_000, () => ending.abort())
-  const probe = { address, sockets: [] as Socket[] }
-  // Even a pooler without a free connection answers a request for TLS at once.
-  const isPlain = server.sslMode === 'disable' || server.sslMode === 'allow'
-  const files = { rootCertificate: undefined, certificate: undefined, key: undefined }
-  const asked: Server = { ...server, timeouts: {}, ...(isPlain && { sslMode: 'prefer', ...files }) }
+  const timer = context.clock.after(seconds * 1_000, () => ending.abort())
   let connection: Connection | undefined
   try {
-    connection = await connectToHost({ ...context, signal: ending.signal }, asked, { probe })
+    connection = await connectToHost({ ...context, signal: ending.signal }, server, {
+      isProbe: true,
+    })
     const rows = await connection.query(`select wait_event from pg_catalog.pg_stat_activity
-      where ${condition} and pid <> pg_catalog.pg_backend_pid()`)
-    if (rows.length === 0) return 'gone'
+      where ${session.condition} and pid <> pg_catalog.pg_backend_pid()`)
     const isIdle = rows.every((row) => /^Client(Read|Write)$/.test(row['wait_event'] ?? ''))
-    return isIdle ? 'idle' : 'working'
+    if (rows.length > 0) return isIdle ? 'idle' : 'working'
+    // A load balancer may have led the probe to a standby, or to another cluster.
+    const found = await clusterOf(connection)
+    const isSuitable = found?.standby === 'f' || (found && session.cluster?.standby === 't')
+    const isSuccessor =
+      session.needsOneCluster || server !== session.server || found?.id === session.cluster?.id
+    return isSuitable && isSuccessor ? 'gone' : 'unknown'
   } catch {
-    return probe.sockets[0]?.bytesRead === 0 ? 'no answer' : 'unknown'
+    return 'unknown'
   } finally {
     timer.cancel()
     await connection?.close()
@@ -289,9 +344,8 @@ async function logIn(
   options: LoginOptions,
   ssl: TlsOptions | false,
 ): Promise<Connection> {
-  const { isReplication = false, isPipelined = false, settings, probe } = options
-  const socket = await socketFor(context, server, probe?.address)
-  probe?.sockets.push(socket)
+  const { isReplication = false, isPipelined = false, settings, isProbe, isFirstRound } = options
+  const socket = await socketFor(context, server)
   if (context.signal.aborted) throw new RetriableError('The task is ending')
   const startup = {
     user: server.user,
@@ -323,11 +377,14 @@ async function logIn(
     context.clock.after(seconds * 1_000, () => {
       if (isLate()) socket.destroy(new Error(`no answer in ${countWithNoun(seconds, 'second')}`))
     })
-  const { connect: first, login = Math.max(first ?? 0, LOGIN_SECONDS) } = server.timeouts ?? {}
-  const timers = [limit(first ?? login, () => socket.bytesRead === 0), limit(login, () => true)]
+  const { connect: first = ANSWER_SECONDS, login = Infinity } = server.timeouts ?? {}
+  const longest = Math.max(LOGIN_SECONDS, first, server.timeouts?.login ?? 0)
+  const timers = isFirstRound
+    ? [limit(first, () => socket.bytesRead === 0), limit(Math.min(login, longest), () => true)]
+    : [limit(longest, () => true)]
   try {
     await client.connect()
-    if (probe) return connection
+    if (isProbe) return connection
     // As a parameter of the login, the name would stay on the idle sessions of a pooler.
     const application_name = `ottla ${context.name}`.replace(/[^ -~]/g, '?')
     await connection.configure({ application_name, ...SESSION, ...settings }, options)
@@ -341,11 +398,11 @@ async function logIn(
   }
 }
 
-async function socketFor(context: ConnectionContext, server: Server, dialled = server.host) {
+async function socketFor(context: ConnectionContext, server: Server) {
   const { host, keys } = server
   if (host === '' || host.startsWith('/')) throw new ConnectError(`${keys.host} must name a host`)
   try {
-    return await driverSocket(dialled, (address) => context.refuseAddress(host, address))
+    return await driverSocket(host, (address) => context.refuseAddress(host, address))
   } catch (error) {
     if (error instanceof NetworkError && error.code === 'EACCES') {
       throw new ConnectError(`${keys.host}: ${error.message}`)

@@ -33,7 +33,7 @@ export interface Server {
   readonly certificate?: string | undefined
   readonly key?: string | undefined
   readonly keyPassword?: string | undefined
-  /** In seconds: for the first byte of a new connection, for its login, and for each answer. */
+  /** In seconds: for the first byte of a new connection, for its login, and for a lost session. */
   readonly timeouts?: Readonly<Partial<Record<'connect' | 'login' | 'socket', number>>>
   /** The names of the config keys that these settings come from, for messages. */
   readonly keys: ServerKeys

@@ -1,17 +1,17 @@
 import type { Clock } from '../../../env/env.ts'
 
 /**
- * What a second connection finds of a silent session. `no answer` means that the server has sent
- * no byte, and `unknown` that it lives but does not tell, as when it is full. An `idle` session
- * waits for its client.
+ * What a second connection finds of a silent session. An `idle` session waits for its client. One
+ * is `gone` if a server that could take over its work lacks it. No answer is `unknown`, since a
+ * proxy may refuse or queue new connections while its open ones work.
  */
-export type Finding = 'no answer' | 'unknown' | 'gone' | 'idle' | 'working'
+export type Finding = 'unknown' | 'gone' | 'idle' | 'working'
 
 export interface Watched {
   readonly clock: Clock
   /** The server, as messages name it. */
   readonly name: string
-  /** The URL's `socketTimeout`, after which even a session that works is cut. */
+  /** The URL's `socketTimeout`, after which a session that is gone needs no second look. */
   readonly socketTimeoutSeconds: number | undefined
   /** Whether a statement that works for long counts as a hold-up. */
   readonly tellsOfWork: boolean
@@ -81,13 +81,9 @@ export class SilenceWatch {
   }
 
   #tick(): void {
-    const { name, socketTimeoutSeconds = Infinity, tellsOfWork, heldUp, cut } = this.#watched
+    const { name, tellsOfWork, heldUp } = this.#watched
     const silence = this.#silence
     const seconds = ++silence.seconds
-    if (seconds >= socketTimeoutSeconds) {
-      cut(`no answer within socketTimeout=${socketTimeoutSeconds}`)
-      return
-    }
     if (seconds >= silence.probeAt) void this.#probe()
     const isWorking = silence.finding === 'working'
     const isTold = isWorking ? tellsOfWork && seconds >= NOTICE_OF_WORK : seconds >= NOTICE
@@ -97,9 +93,10 @@ export class SilenceWatch {
   }
 
   async #probe(): Promise<void> {
-    const { probe, traffic, cut } = this.#watched
+    const { probe, traffic, cut, socketTimeoutSeconds = Infinity } = this.#watched
     const silence = this.#silence
     silence.probeAt = Infinity
+    const askedAt = silence.seconds
     const finding = await probe()
     if (silence !== this.#silence || !this.#isSilent()) return
     if (finding !== silence.finding) silence.foundAt = silence.seconds
@@ -108,8 +105,9 @@ export class SilenceWatch {
     // A finding must last, since the answer may be on its way.
     const spare = silence.seconds - silence.foundAt - PROBE_PAUSE
     const upload = (traffic().bytesWritten - this.#writtenBefore) / SLOWEST_BYTES_PER_SECOND
-    if (finding === 'no answer') cut('it has fallen silent, and takes no other connection')
-    else if (finding === 'gone' && spare >= 0) cut('it no longer has the session')
+    const isDue =
+      spare >= 0 || silence.seconds >= Math.min(askedAt + PROBE_PAUSE, socketTimeoutSeconds)
+    if (finding === 'gone' && isDue) cut('it no longer has the session, or has been replaced')
     else if (finding === 'idle' && spare >= upload) cut('the network has lost the connection')
   }
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
-import { ConnectError } from '../../errors.ts'
+import { ConnectError, RetriableError } from '../../errors.ts'
 import type { SourceOffset } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { sqlStateOf } from '../failures.ts'
@@ -78,15 +78,19 @@ export async function prepare(
     const willRead = stored === undefined || stored.snapshot !== undefined
     return { connection, replication: undefined, state, stored, willRead, slotLsn: undefined }
   }
-  const replication = await openReplication(sessions, connection)
+  let replication = await openReplication(sessions, connection)
   // A failover may have come between the two logins. The server that sends the changes counts.
   state = await stateOf(replication, settings)
   checkServer(state, settings, stored === undefined)
   const timelines = await readTimelines(replication)
   let resumed = stored && resumptionOf(stored, timelines, state.slot?.confirmedLsn ?? undefined)
-  if (resumed !== undefined) {
-    resumed = await afterRestore({ sessions, settings, clock }, state, resumed)
+  resumed &&= await afterRestore({ replication, settings, clock }, state, resumed)
+  if (replication.isClosed) {
+    // The task has one such connection at a time, since the server may have no spare WAL sender.
     await stateOnceReleased(connection, settings, clock)
+    replication = await openReplication(sessions, connection)
+    if (!isDeepStrictEqual(await readTimelines(replication), timelines))
+      throw new RetriableError('PostgreSQL has had a failover while the task was starting')
   }
   const start = await planStart(connection, settings, progress, state, { resumed, hasRun })
   const isWanted = settings.isFailover || (state.slot?.isFailover ?? hadFailoverSlot)

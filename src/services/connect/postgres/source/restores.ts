@@ -6,18 +6,19 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../../../env/env.ts'
 import { RetriableError } from '../../errors.ts'
+import type { Connection } from '../connection.ts'
 import type { LastSent, Offset } from './offset.ts'
 import { lsnText, type Message } from './pgoutput.ts'
 import { Replication } from './replication.ts'
 import type { ServerState } from './server-state.ts'
-import type { Sessions } from './sessions.ts'
 import type { Settings } from './settings.ts'
 import type { Resumption } from './timelines.ts'
 
 export type Begin = Extract<Message, { kind: 'begin' }>
 
 interface Means {
-  readonly sessions: Sessions
+  /** The task's connection for replication. It is closed if the slot has to be read. */
+  readonly replication: Connection
   readonly settings: Settings
   readonly clock: Clock
 }
@@ -65,7 +66,7 @@ export async function afterRestore(
 
 /** Reads the slot from this commit on. It acknowledges nothing, so the slot stays where it is. */
 async function comesAgain(means: Means, commit: NonNullable<LastSent['commit']>): Promise<boolean> {
-  const connection = await means.sessions.open({ isReplication: true })
+  const connection = means.replication
   try {
     const replication = await Replication.start(means, connection, commit.lsn)
     for (;;) {

@@ -46,7 +46,7 @@ export class Sessions {
 
   async open({ settings, ...kind }: ConnectionOptions = {}): Promise<Connection> {
     const { name, clusterId, clock, openStore } = this.#context
-    const { slot } = this.#settings
+    const { slot, server: candidates } = this.#settings
     // The server keeps 63 characters of the name, so a hash tells this connector's sessions apart.
     const hash = createHash('sha256')
       .update(`${clusterId} ${slot} ${name}`)
@@ -60,7 +60,12 @@ export class Sessions {
       openStore,
       heldUp: (reason: string | null) => this.#context.heldUp?.(reason),
     }
-    const options = { ...kind, settings: { ...SETTINGS, ...settings } }
+    const options = {
+      ...kind,
+      candidates,
+      needsOneCluster: true,
+      settings: { ...SETTINGS, ...settings },
+    }
     const connection = await connect(context, this.#server, options)
     this.#server = connection.server
     this.#open.add(connection)
