@@ -206,7 +206,7 @@ export interface ConverterContext extends Pick<TaskContext, 'refuseAddress' | 's
   readonly isKey: boolean
   readonly http: Pick<Http, 'client'>
   /** With this, a converter watches whether the schemas that it has cached stay valid. */
-  readonly task?: { readonly clock: Clock; restart(reason: string): void }
+  readonly clock?: Clock
 }
 
 /** Both methods fail with `DataError`, and return a promise only to ask a registry. */

@@ -40,7 +40,7 @@ export function avroConverter(registry: RegistryClient, config: Config, isKey: b
   }
   return {
     fromBytes: framedReader(registry, 'AVRO', decoderOf),
-    toBytes: framedWriter(config, isKey, { name: 'Avro', recordName, encoderOf }),
+    toBytes: framedWriter(registry, config, isKey, { name: 'Avro', recordName, encoderOf }),
   }
 }
 

@@ -33,6 +33,7 @@ export function framedReader(
 ): Converter['fromBytes'] {
   const { setting } = registry
   const decoders = new Map<number, Decode | Promise<Decode>>()
+  registry.onLoss((id, loss) => loss === 'replaced' && decoders.delete(id))
   const compiled = (schema: RegisteredSchema): Decode => {
     if (schema.schemaType !== type) {
       const other = CLASSES.get(schema.schemaType) ?? 'a converter for it'

@@ -18,9 +18,20 @@ interface Format {
 
 const MAX_TOPICS = 10_000
 
-export function framedWriter(config: Config, isKey: boolean, format: Format): Converter['toBytes'] {
+export function framedWriter(
+  registry: RegistryClient,
+  config: Config,
+  isKey: boolean,
+  format: Format,
+): Converter['toBytes'] {
   const part = isKey ? 'key' : 'value'
-  const encoders = new WeakMap<Schema, Map<string, Encode | Promise<Encode>>>()
+  let encoders = new WeakMap<Schema, Map<string, Encode | Promise<Encode>>>()
+  // After a loss, each schema is registered again. If that fails, one whose id is free keeps it.
+  let kept = new WeakMap<Schema, Map<string, Encode>>()
+  registry.onLoss((_, loss) => {
+    encoders = new WeakMap()
+    if (loss === 'replaced') kept = new WeakMap()
+  })
   const encoderOf = async (topic: string, schema: Schema) => {
     const key = `${part}.subject.name.strategy`
     const strategy = config[key]?.split('.').at(-1) ?? 'TopicNameStrategy'
@@ -46,10 +57,16 @@ export function framedWriter(config: Config, isKey: boolean, format: Format): Co
     let known = ofTopics.get(topic)
     if (typeof known === 'function') return known(value)
     if (known === undefined) {
-      known = encoderOf(topic, schema)
+      const keptOfTopics = getOrMake(kept, schema, () => new Map<string, Encode>())
+      known = encoderOf(topic, schema).catch(
+        (error: unknown) => kept.get(schema)?.get(topic) ?? Promise.reject(error),
+      )
       keepNewest(ofTopics.set(topic, known), MAX_TOPICS)
       known.then(
-        (encode) => ofTopics.set(topic, encode),
+        (encode) => {
+          ofTopics.set(topic, encode)
+          keepNewest(keptOfTopics.set(topic, encode), MAX_TOPICS)
+        },
         () => ofTopics.delete(topic),
       )
     }

@@ -66,7 +66,7 @@ export function protobufWriter(
       return withSchemaId(id, writer.finish())
     }
   }
-  return framedWriter(config, isKey, { name: 'Protobuf', recordName, encoderOf })
+  return framedWriter(registry, config, isKey, { name: 'Protobuf', recordName, encoderOf })
 }
 
 function recordName({ name = `${UNNAMED}1` }: Schema): string {

@@ -13,7 +13,7 @@ import {
 import { ConnectError, DataError, RetriableError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
 import type { ConverterContext } from '../../plugins/task.ts'
-import { IdWatch } from './id-watch.ts'
+import { IdWatch, type Loss } from './id-watch.ts'
 import { registryUrls } from './urls.ts'
 
 export interface RegisteredSchema {
@@ -32,20 +32,30 @@ export class RegistryClient {
   readonly setting: string
   #servers: readonly RegistryServer[]
   readonly #watch: IdWatch | undefined
+  readonly #listeners: ((id: number, loss: Loss) => void)[] = []
 
   private constructor(
     setting: string,
     servers: readonly RegistryServer[],
-    { signal, logger, task }: ConverterContext,
+    { signal, logger, clock }: ConverterContext,
   ) {
     this.setting = setting
     this.#servers = servers
+    const told = new Set<Loss>()
     this.#watch =
-      task &&
-      new IdWatch(task.clock, signal, (id) => {
-        const text = `the schema registry of ${setting} no longer has the schema that had the id ${id}, as after a restore. Records with the ids that it has lost may be read with a wrong schema, or not at all.`
-        logger.warn({ kind: 'wrong-values' }, text)
-        task.restart(text)
+      clock &&
+      new IdWatch(clock, signal, (id, loss) => {
+        for (const listener of this.#listeners) listener(id, loss)
+        if (told.has(loss)) return
+        told.add(loss)
+        const registry = `the schema registry of ${setting}`
+        if (loss === 'missing') {
+          const text = `${registry} lacks the id ${id}. This task still has the schema, but the next one will not. Import it again with that id.`
+          logger.warn({}, text)
+        } else {
+          const text = `${registry} no longer has the schema that had the id ${id}, as after a restore. Records with the ids that it has lost may be read with a wrong schema, or not at all.`
+          logger.warn({ kind: 'wrong-values' }, text)
+        }
       })
   }
 
@@ -68,12 +78,18 @@ export class RegistryClient {
     return new RegistryClient(setting, await Promise.all(servers), context)
   }
 
+  /** Calls `listener` when the registry has lost an id that this client has returned. */
+  onLoss(listener: (id: number, loss: Loss) => void): void {
+    this.#listeners.push(listener)
+  }
+
   /** The subject tells a registry with contexts where to look. */
   async byId(id: number, subject: string): Promise<RegisteredSchema> {
     const found = await this.#withId(id, subject)
     if (found !== undefined) {
-      this.#use(id, subject, this.#textIn(found))
-      return this.#withReferences(id, found)
+      const schema = await this.#withReferences(id, found)
+      this.#watch?.use(id, id, () => this.#lookUp(id, subject, schema.references), schema)
+      return schema
     }
     throw new DataError(
       `the registry has no schema ${id}. ${this.setting}.schema.registry.url must name the registry that the producer used.`,
@@ -104,9 +120,14 @@ export class RegistryClient {
     return (await this.#ask(`${path}?subject=${encodeURIComponent(subject)}`)) ?? this.#ask(path)
   }
 
-  #use(id: number, subject: string, text?: string): void {
-    const lookUp = () => this.#withId(id, subject).then((found) => found && this.#textIn(found))
-    this.#watch?.use(id, lookUp, text)
+  #use(id: number, subject: string): void {
+    this.#watch?.use(subject, id, () => this.#lookUp(id, subject, []))
+  }
+
+  /** Asks for the schema alone, and takes its references as given. */
+  async #lookUp(id: number, subject: string, references: readonly ReferencedSchema[]) {
+    const found = await this.#withId(id, subject)
+    return found && this.#schemaIn(id, found, references)
   }
 
   async #withReferences(id: number, found: JsonObject): Promise<RegisteredSchema> {
@@ -128,6 +149,10 @@ export class RegistryClient {
       }
     }
     await visit(found)
+    return this.#schemaIn(id, found, references)
+  }
+
+  #schemaIn(id: number, found: JsonObject, references: readonly ReferencedSchema[]) {
     const schemaType = String(found['schemaType'] ?? 'AVRO')
     return { id, schemaType, schema: this.#textIn(found), references }
   }

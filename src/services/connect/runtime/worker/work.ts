@@ -1,7 +1,6 @@
 import { JobError } from '../../../jobs/messages.ts'
 import type { Work, WorkerContext } from '../../../jobs/serve-parent.ts'
 import { openConverter } from '../../converters/open.ts'
-import { RetriableError } from '../../errors.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import { openTransform } from '../../transforms/open.ts'
 import { AllowedHosts } from '../limits/hosts.ts'
@@ -43,12 +42,10 @@ export function workWith(dependencies: WorkerDependencies): Work<ConnectorTypes>
 
 async function runConnector(
   given: { readonly task: Task; readonly reporter: Reporter; readonly redact: Redact },
-  { client, signal, refusal, onNotice }: WorkerContext<ConnectorTypes>,
+  { client, signal: stopping, refusal, onNotice }: WorkerContext<ConnectorTypes>,
   dependencies: WorkerDependencies,
 ): Promise<void> {
   const { task, reporter } = given
-  const restarting = new AbortController()
-  const stopping = AbortSignal.any([signal, restarting.signal])
   const { name, connector } = task.plan
   const { clock } = client.world
   const ending = new AbortController()
@@ -86,7 +83,6 @@ async function runConnector(
     task.plan,
     { ...context, logger: statusLogger(reporter, name, 'source' in plugin ? 'source' : 'sink') },
     dependencies,
-    (reason) => restarting.abort(new RetriableError(reason)),
   )
   if (stopping.aborted) return
   const retried = (step: Steps['key']) => ({
@@ -108,14 +104,12 @@ async function runConnector(
     refusal,
   }
   await ('source' in plugin ? runSource(run, plugin.source) : runSink(run, plugin.sink))
-  restarting.signal.throwIfAborted()
 }
 
 async function stepsOf(
   plan: TaskSettings,
   context: TaskContext,
   dependencies: WorkerDependencies,
-  restart: (reason: string) => void,
 ): Promise<Steps> {
   const { refuseAddress, signal, logger, clock } = context
   for (const warning of plan.warnings) logger.warn({}, warning)
@@ -128,7 +122,7 @@ async function stepsOf(
       refuseAddress,
       signal,
       logger,
-      task: { clock, restart },
+      clock,
     }),
   })
   const transforms = plan.transforms.map(({ className, config, predicate }) => ({
