@@ -29,20 +29,20 @@ type Config = Readonly<Record<string, string>>
 
 const HOST = '127.0.0.1'
 const CONVERTERS = 'org.apache.kafka.connect'
-const ports = { connect: await freePort(), http: await freePort() }
+export const ports = { connect: await freePort(), http: await freePort() }
 /** The broker whose connectors, webhook and mirror are tried. */
-const broker = await startOttla({
+export const broker = await startOttla({
   'ottla.connect.port': `${ports.connect}`,
   'ottla.http.port': `${ports.http}`,
 })
-const worker = new Worker(broker, await clientOf(broker), ports.connect)
+export const worker = new Worker(broker, await clientOf(broker), ports.connect)
 await until('the REST API answers', () => call(ports.connect, '/connectors').catch(() => false))
 
 function clientOf({ address }: BrokerProcess): Promise<KafkaClient> {
   return clusterClient(address, { timeoutMs: 60_000 })
 }
 
-async function call(port: number, path: string, body?: object) {
+export async function call(port: number, path: string, body?: object) {
   const headers = { 'content-type': 'application/json', connection: 'close' }
   const request = body ? { method: 'POST', headers, body: JSON.stringify(body) } : { headers }
   const response = await fetch(`http://${HOST}:${port}${path}`, request)
@@ -50,12 +50,12 @@ async function call(port: number, path: string, body?: object) {
   return JSON.parse(await response.text())
 }
 
-async function ottla({ address }: BrokerProcess, line: string): Promise<string> {
+export async function ottla({ address }: BrokerProcess, line: string): Promise<string> {
   const words = [ottlaMain, ...line.split(' '), '-b', address]
   return (await promisify(execFile)(process.execPath, words)).stdout
 }
 
-async function produce(client: KafkaClient, topic: string, value: string | Buffer) {
+export async function produce(client: KafkaClient, topic: string, value: string | Buffer) {
   await (await new Producer(client).send({ topic, key: null, value: Buffer.from(value) })).delivery
 }
 
@@ -83,14 +83,14 @@ async function snapshotOf(server: BrokerProcess, meanwhile: () => Promise<unknow
   }
 }
 
-async function database(): Promise<Postgres> {
+export async function database(): Promise<Postgres> {
   const server = await startPostgres({ fsync: 'off' })
   await server.query('create table items (id text primary key, padding text)')
   return server
 }
 
 /** Starts a sink from the topic `name` into the table `items`. */
-async function sinkInto(server: Postgres, name: string, more: Config) {
+export async function sinkInto(server: Postgres, name: string, more: Config) {
   await ottla(broker, `topic create ${name}`)
   await worker.create({
     name,

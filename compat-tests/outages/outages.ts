@@ -2,7 +2,10 @@
 import { check, print } from '../runner/check.ts'
 import { postgresVersion } from '../servers/postgres.ts'
 import { CLIENTS } from './clients.ts'
+import { crashChecks } from './crashes.ts'
 import { FAULTS, Trial } from './faults.ts'
+import { schemaChecks } from './schemas.ts'
+import { slowServerChecks } from './slow-servers.ts'
 import { statementChecks } from './statements.ts'
 
 const [, , servers = '', faults = ''] = process.argv
@@ -28,4 +31,12 @@ const running = trials.map(async ([server, trial]) => {
 })
 const statements = 'statements'.match(servers) ? chosen(await statementChecks(), faults) : []
 await Promise.all([...running, ...statements.map(([name, body]) => check('network', name, body))])
+// These only look like faults. They use released interfaces alone, and so run on any release.
+const LOOK_ALIKES = {
+  'slow servers': slowServerChecks,
+  crashes: crashChecks,
+  schemas: schemaChecks,
+}
+for (const [, checks] of chosen(LOOK_ALIKES, servers))
+  await Promise.all(chosen(checks, faults).map(([name, body]) => check('network', name, body)))
 process.exit()
