@@ -33,12 +33,22 @@ export function int64Of(integer: bigint): number | bigint {
   return Number.isSafeInteger(number) ? number : integer
 }
 
+class FieldError extends DataError {
+  readonly path: string
+  readonly reason: string
+
+  constructor(path: string, reason: string) {
+    super(`field ${JSON.stringify(path)}: ${reason}`)
+    this.path = path
+    this.reason = reason
+  }
+}
+
 /** Puts the name of a field before the message of an error that its value has caused. */
 export function inField(name: string, error: unknown): unknown {
-  if (!(error instanceof DataError)) return error
-  const inner = /^field "(.*)$/s.exec(error.message)?.[1]
-  const path = JSON.stringify(name.slice(0, 200)).slice(0, -1)
-  return new DataError(inner ? `field ${path}.${inner}` : `field ${path}": ${error.message}`)
+  const short = name.slice(0, 200)
+  if (error instanceof FieldError) return new FieldError(`${short}.${error.path}`, error.reason)
+  return error instanceof DataError ? new FieldError(short, error.message) : error
 }
 
 function mismatch(expected: string, value: Value | undefined): DataError {

@@ -19,8 +19,11 @@ const MAX_ENTRY_BYTES = 900 * 1024
 const MAX_WARNING_CHARACTERS = 12_000
 const TOO_MANY = 'there are more warnings than the status has room for'
 
+/** Stored warnings have this between the quoted field and the topic. */
+const OF = ' of '
+
 const warningOf = (topic: string, field: string, text: string) =>
-  `the field ${JSON.stringify(shortenText(field))} of ${topic} ${text}`
+  `the field ${JSON.stringify(shortenText(field))}${OF}${topic} ${text}`
 
 /**
  * The stored state that all partitions share for one `topics.dir`: the columns of each topic, and
@@ -42,7 +45,7 @@ export class SharedState {
   get notices(): Notice[] {
     return Array.from(this.#warnings, (text) =>
       noticeOf('advice', {
-        subject: /" of ([\w./-]+) /.exec(text)?.[1] ?? this.#context.name,
+        subject: text.split(`"${OF}`)[1]?.split(' ')[0] ?? this.#context.name,
         text,
         until: 'you choose another topics.dir, or reset the offsets',
         isRechecked: true,
@@ -61,7 +64,7 @@ export class SharedState {
 
   /** Notes only the first field of a topic to which the text applies. */
   readonly noteOnce: Warn = (topic, field, text) => {
-    const end = `" of ${topic} ${text}`
+    const end = `"${OF}${topic} ${text}`
     if (![...this.#warnings].some((warning) => warning.endsWith(end))) this.note(topic, field, text)
   }
 

@@ -56,7 +56,7 @@ interface EncodedObject {
 export const startS3Sink: StartSink = (context) => startFileSink(context, MAX_WAITING_BYTES)
 
 export function startFileSink(context: SinkContext, maxWaitingBytes: number): Promise<SinkTask> {
-  return withCause(async () => {
+  const start = async () => {
     const store = await context.openStore(storeSettingsOf(context.config))
     const close = () => store.close()
     context.signal.addEventListener('abort', close, { once: true })
@@ -69,7 +69,8 @@ export function startFileSink(context: SinkContext, maxWaitingBytes: number): Pr
     }
     noteWaiting(context)
     return new FileSink(context, store, maxWaitingBytes)
-  }, true)
+  }
+  return withCause(context, start, true)
 }
 
 class FileSink implements SinkTask {
@@ -109,7 +110,7 @@ class FileSink implements SinkTask {
 
   open(places: readonly TopicPartition[], committed: readonly Position[]): Promise<Position[]> {
     const offsets = new Map(committed.map((each) => [partitionKey(each), each.offset]))
-    return withCause(async () => {
+    return withCause(this.#context, async () => {
       const opened: PartitionFiles[] = []
       for (const place of places)
         opened.push(await this.#openOne(place, offsets.get(partitionKey(place))))
@@ -118,7 +119,7 @@ class FileSink implements SinkTask {
   }
 
   put({ records, positions }: SinkBatch): Promise<Position[]> {
-    return withCause(async () => {
+    return withCause(this.#context, async () => {
       const nowMs = this.#context.clock.now()
       for (const record of records) {
         const error = this.#add(record)
@@ -349,7 +350,11 @@ function rulesOf(
   }
 }
 
-async function withCause<Result>(work: () => Promise<Result>, isStart = false): Promise<Result> {
+async function withCause<Result>(
+  { config }: SinkContext,
+  work: () => Promise<Result>,
+  isStart = false,
+): Promise<Result> {
   try {
     return await work()
   } catch (error) {
@@ -362,7 +367,7 @@ async function withCause<Result>(work: () => Promise<Result>, isStart = false): 
     if (subject === 'kms') {
       throw new ConnectError(`${message}. Check s3.sse.kms.key.id, or the KMS key of the bucket.`)
     }
-    const keys = message.startsWith('file:')
+    const keys = /^file:/i.test(config['store.url'] ?? '')
       ? 'store.url, and that the worker may write there'
       : 's3.bucket.name, s3.region, store.url, aws.access.key.id and aws.secret.access.key, and any keys for encryption, ACL and tags'
     throw new ConnectError(`${message}. Check ${keys}.`)

@@ -10,6 +10,7 @@ import type { JobKind, ProgressListener, RunningWorker } from '../../jobs/runner
 import { Worker } from '../../jobs/worker.ts'
 import type { ServiceContext } from '../../service.ts'
 import { countsIn } from './description.ts'
+import { LIMIT_KEYS } from './limits/keys.ts'
 import { makeRedactor } from './limits/redact.ts'
 import type { Loggers } from './loggers.ts'
 import { CONNECTORS } from './names.ts'
@@ -24,12 +25,9 @@ export interface KindOptions extends PrepareContext {
   readonly script: string
 }
 
-const MEMORY_KEY = 'ottla.connect.memory.bytes'
 const EARLIER = 'Before the task started again: '
 const NO_WORKER =
   'Give a worker the variables, files and keys ottla.connect.allowed.… that this connector needs, and restart the connector.'
-/** A failure that names a key of the worker may not happen on another worker. */
-const OF_WORKER = /\bottla\.connect\.(allowed|lend|memory)\./
 /** How often a config that cannot run is checked again, since a missing file may appear. */
 const RECHECK_MS = 5_000
 /** The variables that name trusted certificates. A connector's process inherits them. */
@@ -110,8 +108,8 @@ export class ConnectorKind implements JobKind {
       client,
       rights,
       logger: env.logger,
-      maxMemoryBytes: config.get(MEMORY_KEY),
-      memoryKey: MEMORY_KEY,
+      maxMemoryBytes: config.get(LIMIT_KEYS.memory),
+      memoryKey: LIMIT_KEYS.memory,
       variables: variablesFor(limits.lendsAwsCredentials),
       isLean: true,
       redact: makeRedactor(secrets),
@@ -126,7 +124,8 @@ export class ConnectorKind implements JobKind {
     const notify = () => worker.notify(notice())
     this.#notifiers.add(notify)
     const failed = (error: unknown) => {
-      if (OF_WORKER.test(errorText(error))) {
+      // A failure that names a key of the worker may not happen on another worker.
+      if (Object.values(LIMIT_KEYS).some((key) => errorText(error).includes(key))) {
         this.#verdicts.set(current, { canRun: false, untilMs: Infinity })
       }
       throw error

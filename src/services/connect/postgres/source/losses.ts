@@ -5,15 +5,25 @@ import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import { CHANGE_CONFIG, UNTIL_SNAPSHOT } from './remedies.ts'
 import type { Settings } from './settings.ts'
 
+// Stored texts have these words, so they cannot change.
+const SKIPPED_TRUNCATE = 'The topic '
+export const KEPT_BY_STRINGS = 'which decimal.handling.mode=string keeps'
+export const KEPT_BY_ADAPTIVE = 'which time.precision.mode=adaptive keeps'
+
+/** Returns the words that precede what `column` loses. */
+export function startOfLoss(column: string): string {
+  return `In events, the column ${column} loses `
+}
+
 export function skippedTruncateText(topic: string): string {
   return (
-    `The topic ${topic} still has the rows of a table that was truncated. Set ` +
+    `${SKIPPED_TRUNCATE}${topic} still has the rows of a table that was truncated. Set ` +
     'skipped.operations=none to tell its readers of truncates.'
   )
 }
 
 export function isSkippedTruncate(doubt: number | string): boolean {
-  return `${doubt}`.startsWith('The topic ')
+  return `${doubt}`.startsWith(SKIPPED_TRUNCATE)
 }
 
 /** Returns the notice for the text of a loss in `column`, which is `schema.table.column`. */
@@ -24,8 +34,8 @@ export function noticeOfLoss(
   text: string,
 ): Notice {
   const isAskedFor =
-    (settings.decimalMode === 'double' && text.includes('decimal.handling.mode')) ||
-    (settings.timeMode === 'connect' && text.includes('time.precision.mode'))
+    (settings.decimalMode === 'double' && text.includes(KEPT_BY_STRINGS)) ||
+    (settings.timeMode === 'connect' && text.includes(KEPT_BY_ADAPTIVE))
   return noticeOf(isAskedFor ? 'advice' : 'wrong-values', {
     subject: column,
     text,

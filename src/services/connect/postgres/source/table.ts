@@ -7,7 +7,7 @@ import { ConnectError } from '../../errors.ts'
 import { type Column, nameOf, namesOfColumn, type TableDescription } from './catalog.ts'
 import { envelopeOf } from './envelope.ts'
 import { HeaderWriter } from './header-writer.ts'
-import { noticeOfLoss, skippedTruncateText } from './losses.ts'
+import { noticeOfLoss, skippedTruncateText, startOfLoss } from './losses.ts'
 import { maskFor, maskType } from './masks.ts'
 import { recordKeyOf } from './patterns.ts'
 import { adviceOf, CHANGE_CONFIG, UNTIL_SNAPSHOT } from './remedies.ts'
@@ -160,10 +160,7 @@ export class Table {
     const loss = field.lossOf?.(text)
     if (loss !== undefined) {
       field.lossOf = undefined
-      this.#warnOfLoss(
-        field.index,
-        `In events, the column ${this.#nameOf(field.index)} loses ${loss}.`,
-      )
+      this.#warnOfLoss(field.index, `${startOfLoss(this.#nameOf(field.index))}${loss}.`)
     }
     return value
   }

@@ -1,7 +1,6 @@
 import { isWithin, realPath } from '../../../../env/node/real-path.ts'
+import { LIMIT_KEYS } from './keys.ts'
 import type { Limits } from './limits.ts'
-
-const KEY = 'ottla.connect.allowed.folders'
 
 /**
  * Returns why a connector must not use a path, as words that follow the path in a message. Symbolic
@@ -11,7 +10,8 @@ export function refusePath(
   { folders, dataFolders }: Pick<Limits, 'folders' | 'dataFolders'>,
   path: string,
 ): string | undefined {
-  if (folders !== null && !isAmong(folders, path)) return `is not in a folder that ${KEY} allows`
+  if (folders !== null && !isAmong(folders, path))
+    return `is not in a folder that ${LIMIT_KEYS.folders} allows`
   if (isAmong(dataFolders, path)) return "is in the broker's own folder (log.dirs)"
   return undefined
 }

@@ -2,8 +2,8 @@ import { withoutBrackets } from '../../../../base/host-port.ts'
 import { addressBits, contains, type IpNetwork, parseNetwork } from '../../../../base/ip-network.ts'
 import { isLocalhost } from '../../../../base/loopback.ts'
 import { Targets } from '../../../../security/targets.ts'
+import { LIMIT_KEYS } from './keys.ts'
 
-const KEY = 'ottla.connect.allowed.hosts'
 const LOOPBACK = ['127.0.0.1', '::1']
 
 const PUBLIC = new Targets([])
@@ -32,7 +32,7 @@ export class AllowedHosts {
       this.#allowed.includes(kind) ||
       this.#networks.some((network) => contains(network, bits)) ||
       this.#allowed.some((pattern) => isNamed(pattern, plain(host)))
-    return isAllowed ? undefined : `is a ${kind} address, which ${KEY} does not allow`
+    return isAllowed ? undefined : `is a ${kind} address, which ${LIMIT_KEYS.hosts} does not allow`
   }
 
   /** Checks an IP address or `localhost` early. Other names are checked at each connection. */

@@ -10,6 +10,7 @@ import { ConnectError } from '../../errors.ts'
 import type { Config, Problem } from '../../plugins/definition.ts'
 import { matchesWildcard, shortenText } from '../../plugins/values.ts'
 import { isAmong } from './folders.ts'
+import { LIMIT_KEYS } from './keys.ts'
 import type { Limits } from './limits.ts'
 import type { Secrets } from './redact.ts'
 
@@ -72,7 +73,7 @@ function provided(provider: string, path: string, name: string, allowed: Allowed
 
 function variable(name: string, { variables }: Allowed): string {
   if (!variables.some((pattern) => matchesWildcard(pattern, name))) {
-    throw new ConnectError('ottla.connect.allowed.variables of the worker does not list it')
+    throw new ConnectError(`${LIMIT_KEYS.variables} of the worker does not list it`)
   }
   const value = environmentVariables()[name]
   if (typeof value !== 'string') throw new ConnectError('the worker has no such variable')
@@ -81,7 +82,7 @@ function variable(name: string, { variables }: Allowed): string {
 
 function property(path: string, name: string, { files }: Allowed): string {
   if (!isAmong(files, path)) {
-    throw new ConnectError('ottla.connect.allowed.files of the worker does not list that file')
+    throw new ConnectError(`${LIMIT_KEYS.files} of the worker does not list that file`)
   }
   const properties = parseProperties(fileText(readConfigFile(realPath(path))))
   const found = properties.findLast(({ key }) => key === name)

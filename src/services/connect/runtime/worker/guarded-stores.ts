@@ -4,6 +4,7 @@ import type { ObjectStore, OpenObjectStore } from '../../../../env/object-store.
 import { ConnectError } from '../../errors.ts'
 import { refusePath } from '../limits/folders.ts'
 import { AllowedHosts } from '../limits/hosts.ts'
+import { LIMIT_KEYS } from '../limits/keys.ts'
 import type { Limits } from '../limits/limits.ts'
 
 /** Opens only the stores that the operator allows. */
@@ -21,7 +22,7 @@ export function guardedStores(open: OpenObjectStore, limits: Limits): OpenObject
     }
     if (location !== undefined && !settings.credentials && !limits.lendsAwsCredentials) {
       throw new ConnectError(
-        'Set aws.access.key.id and aws.secret.access.key, or let connectors use the credentials of the worker with its key ottla.connect.lend.aws.credentials=true',
+        `Set aws.access.key.id and aws.secret.access.key, or let connectors use the credentials of the worker with its key ${LIMIT_KEYS.awsCredentials}=true`,
       )
     }
     return open({ ...settings, refuseAddress })

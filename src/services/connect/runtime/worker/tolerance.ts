@@ -35,10 +35,8 @@ export function tolerate(
       ? `The record at offset ${place.offset} of ${place.topic}-${place.partition}`
       : `A record for the topic ${place.topic}`
     const reason = error.message.replace(/\.?$/, '.')
-    const how = reason.includes('errors.tolerance')
-      ? ''
-      : ` ${HOW_TO_SKIP[isRead ? 'sink' : 'source']}`
-    throw new ConnectError(`${record} ${PARTS[stage.name]}: ${reason}${how}`, { cause: error })
+    const how = HOW_TO_SKIP[isRead ? 'sink' : 'source']
+    throw new ConnectError(`${record} ${PARTS[stage.name]}: ${reason} ${how}`, { cause: error })
   }
   reporter.counts.errors++
   reporter.changed()

@@ -1,7 +1,7 @@
 import type { NoticeKind } from '../../../../notices/kinds.ts'
 import { type Notice, noticeOf, type Parts } from '../../../../notices/notice.ts'
 import { nameOf, namesOfColumn } from '../catalog.ts'
-import { isSkippedTruncate, noticeOfLoss } from '../losses.ts'
+import { isSkippedTruncate, noticeOfLoss, startOfLoss } from '../losses.ts'
 import { captures } from '../settings.ts'
 import type { Need, StaleRows } from '../stale/stale-rows.ts'
 import { firstOf } from '../tables.ts'
@@ -49,7 +49,7 @@ export function warningsOfHistory(stale: StaleRows, table: KnownTable, sentLsn: 
     const subject = nameOf(table)
     const kind = stale.areMeant(table) ? 'advice' : 'stale-rows'
     if (isSkippedTruncate(text)) return noticeOf(kind, { subject, text, ...remedyOf('deletes') })
-    const column = table.columns.map(fullNameOf).find((name) => text.includes(` ${name} `))
+    const column = table.columns.map(fullNameOf).find((name) => text.startsWith(startOfLoss(name)))
     return noticeOfLoss(settings, subject, column ?? subject, text)
   }
   return [

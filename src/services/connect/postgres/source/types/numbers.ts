@@ -1,5 +1,6 @@
 import { unscaledBytes } from '../../../data/decimals.ts'
 import { decimalSchema, VARIABLE_DECIMAL } from '../../../data/logical-types.ts'
+import { KEPT_BY_STRINGS } from '../losses.ts'
 import type { Settings } from '../settings.ts'
 import {
   type ColumnType,
@@ -26,7 +27,7 @@ export const INT64 = columnType(
 
 const DOUBLE = columnType(plain('float64'), Number, '0')
 
-const DIGITS = 'digits, which decimal.handling.mode=string keeps'
+const DIGITS = `digits, ${KEPT_BY_STRINGS}`
 
 /** Whether the nearest double is written with other digits than this decimal. */
 function isRounded(decimal: string): boolean {

@@ -1,6 +1,7 @@
 /** Reads the text of a session with DateStyle ISO, TimeZone UTC and IntervalStyle iso_8601. */
 import type { Value } from '../../../data/schema.ts'
 import { dateText, daysSince1970 } from '../../../data/times.ts'
+import { KEPT_BY_ADAPTIVE } from '../losses.ts'
 import type { Settings } from '../settings.ts'
 import { type ColumnType, columnType, lossy, namedType, UnconvertibleValue } from './column-type.ts'
 
@@ -90,7 +91,7 @@ function nameOf(kind: string, digits: 3 | 6 | 9, timeMode: string): string {
 }
 
 function cutIn(timeMode: string, type: ColumnType): ColumnType {
-  const loss = 'microseconds, which time.precision.mode=adaptive keeps'
+  const loss = `microseconds, ${KEPT_BY_ADAPTIVE}`
   return timeMode === 'connect' ? lossy(type, loss, (text) => /\.\d{4}/.test(text)) : type
 }
 
@@ -107,7 +108,7 @@ export function time(precision: number, { timeMode }: Settings): ColumnType {
   if (timeMode === 'isostring') {
     const read = (text: string) => `${text.replace(/^24/, '00')}Z`
     const type = columnType(namedType('string', `${DEBEZIUM}IsoTime`), read, '00:00:00')
-    const loss = 'the hour 24, which time.precision.mode=adaptive keeps'
+    const loss = `the hour 24, ${KEPT_BY_ADAPTIVE}`
     return lossy(type, loss, (text) => text.startsWith('24'))
   }
   const digits = timeMode === 'adaptive_time_microseconds' ? 6 : digitsOf(timeMode, precision)
