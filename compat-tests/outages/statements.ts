@@ -75,6 +75,16 @@ export async function statementChecks(): Promise<Record<string, () => Promise<vo
       ok(connection.told[0]?.endsWith('does not answer'))
     },
 
+    async 'a role that may not ask for the cluster logs in'() {
+      await other.query(`create role plain login password 'p'`)
+      await other.query('create database closed')
+      await other.query('revoke all on function pg_control_system from public', {
+        database: 'closed',
+      })
+      const connection = await open(other.port, 'user=plain&password=p', 'closed')
+      await rejects(connection.query('select pg_control_system()'), /permission denied/)
+    },
+
     async 'a long statement is not cut while the pool is full'() {
       await server.query(`create role crowd login password 'p'`)
       const connections = [

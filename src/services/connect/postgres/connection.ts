@@ -132,13 +132,13 @@ export class Connection {
     const pid = Number(session?.['pid'])
     if (!options.isReplication && pid !== this.client.processID)
       this.#localSettings = settingsQuery(settings, true)
-    const cluster = await clusterOf(this)
     // Behind a pooler this tries the settings, so that a refusal comes before any change.
     const [own] = await this.query(this.isPooled ? OWN_NAME : settingsQuery(settings, false))
     const name = pg.escapeLiteral(own?.['name'] ?? '')
     // After SET ROLE, the type of the login's own sessions is hidden.
     const byName = `application_name = ${name} and backend_type is distinct from 'walsender'`
     const condition = this.isPooled ? byName : `pid = ${pid} and usename = session_user`
+    const cluster = await clusterOf(this)
     const { server, socket } = this
     this.#watch = new SilenceWatch({
       clock: this.#context.clock,
@@ -262,9 +262,10 @@ function hostsOf(server: Server): Server[] {
   return hosts.map(({ host, port }) => ({ ...server, host, port, otherHosts: [] }))
 }
 
-/** Resolves to undefined if the server does not tell. */
+/** Resolves to undefined if the server does not tell, as when the role may not ask. */
 async function clusterOf(connection: Connection): Promise<Cluster | undefined> {
-  return (await connection.query<Cluster>(CLUSTER).catch(() => []))[0]
+  const none = (error: unknown) => (error instanceof RetriableError ? Promise.reject(error) : [])
+  return (await connection.query<Cluster>(CLUSTER).catch(none))[0]
 }
 
 /** Asks the session's own host what the session does, and then the others, until one can tell. */
