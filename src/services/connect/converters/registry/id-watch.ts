@@ -1,12 +1,18 @@
 import { keepNewest } from '../../../../base/keep-newest.ts'
 import type { Clock } from '../../../../env/env.ts'
-import { SCHEMA_TYPES } from '../../../schemas/formats/format.ts'
-import type { RegisteredSchema } from './registry-client.ts'
+import { type ReferencedSchema, SCHEMA_TYPES } from '../../../schemas/formats/format.ts'
 
 const INTERVAL_MS = 10_000
 /** A round asks for the highest id, which a restore loses first, and for this many in turn. */
 const IDS_PER_ROUND = 10
 const MAX_IDS = 10_000
+
+export interface RegisteredSchema {
+  readonly id: number
+  readonly schemaType: string
+  readonly schema: string
+  readonly references: readonly ReferencedSchema[]
+}
 
 /** The registry lacks a `missing` id. A `replaced` one no longer stands for its schema. */
 export type Loss = 'missing' | 'replaced'

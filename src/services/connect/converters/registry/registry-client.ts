@@ -13,15 +13,10 @@ import {
 import { ConnectError, DataError, RetriableError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
 import type { ConverterContext } from '../../plugins/task.ts'
-import { IdWatch, type Loss } from './id-watch.ts'
+import { IdWatch, type Loss, type RegisteredSchema } from './id-watch.ts'
 import { registryUrls } from './urls.ts'
 
-export interface RegisteredSchema {
-  readonly id: number
-  readonly schemaType: string
-  readonly schema: string
-  readonly references: readonly ReferencedSchema[]
-}
+export type { RegisteredSchema }
 
 const MAX_ANSWER_BYTES = 32 * 1024 * 1024
 const MAX_REFERENCES = 1_000

@@ -4,11 +4,10 @@ import { accepting, SNAPSHOT } from '../../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import { CHANGE_CONFIG, UNTIL_SNAPSHOT } from './remedies.ts'
 import type { Settings } from './settings.ts'
+import { KEPT_BY_ADAPTIVE, KEPT_BY_STRINGS } from './types/column-type.ts'
 
 // Stored texts have these words, so they cannot change.
 const SKIPPED_TRUNCATE = 'The topic '
-export const KEPT_BY_STRINGS = 'which decimal.handling.mode=string keeps'
-export const KEPT_BY_ADAPTIVE = 'which time.precision.mode=adaptive keeps'
 
 /** Returns the words that precede what `column` loses. */
 export function startOfLoss(column: string): string {

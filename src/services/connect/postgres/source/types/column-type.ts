@@ -65,3 +65,7 @@ export function lossy(
 export function columnType(schema: Schema, read: ColumnType['read'], zero: string): ColumnType {
   return { schema, read, zero: read(zero) }
 }
+
+// The history stores the text of a loss, and is searched for these words, so they cannot change.
+export const KEPT_BY_STRINGS = 'which decimal.handling.mode=string keeps'
+export const KEPT_BY_ADAPTIVE = 'which time.precision.mode=adaptive keeps'

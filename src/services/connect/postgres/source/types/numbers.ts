@@ -1,10 +1,10 @@
 import { unscaledBytes } from '../../../data/decimals.ts'
 import { decimalSchema, VARIABLE_DECIMAL } from '../../../data/logical-types.ts'
-import { KEPT_BY_STRINGS } from '../losses.ts'
 import type { Settings } from '../settings.ts'
 import {
   type ColumnType,
   columnType,
+  KEPT_BY_STRINGS,
   lossy,
   namedType,
   plain,

@@ -1,9 +1,15 @@
 /** Reads the text of a session with DateStyle ISO, TimeZone UTC and IntervalStyle iso_8601. */
 import type { Value } from '../../../data/schema.ts'
 import { dateText, daysSince1970 } from '../../../data/times.ts'
-import { KEPT_BY_ADAPTIVE } from '../losses.ts'
 import type { Settings } from '../settings.ts'
-import { type ColumnType, columnType, lossy, namedType, UnconvertibleValue } from './column-type.ts'
+import {
+  type ColumnType,
+  columnType,
+  KEPT_BY_ADAPTIVE,
+  lossy,
+  namedType,
+  UnconvertibleValue,
+} from './column-type.ts'
 
 const DEBEZIUM = 'io.debezium.time.'
 const CONNECT = 'org.apache.kafka.connect.data.'
