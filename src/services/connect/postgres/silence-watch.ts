@@ -1,3 +1,4 @@
+import { slowestTransferMs } from '../../../base/slow-link.ts'
 import type { Clock } from '../../../env/env.ts'
 
 /**
@@ -26,8 +27,6 @@ export interface Watched {
 const TICK_MS = 1_000
 const [FIRST_PROBE, PROBE_PAUSE] = [3, 5]
 const [NOTICE, NOTICE_OF_WORK] = [10, 60]
-/** A session that reads an upload is idle too. Buffers hide how far the upload is. */
-const SLOWEST_BYTES_PER_SECOND = 4_096
 
 /**
  * Cuts a connection that waits for a dead server, and leaves one alone whose server is slow. No
@@ -104,7 +103,8 @@ export class SilenceWatch {
     silence.probeAt = silence.seconds + PROBE_PAUSE
     // A finding must last, since the answer may be on its way.
     const spare = silence.seconds - silence.foundAt - PROBE_PAUSE
-    const upload = (traffic().bytesWritten - this.#writtenBefore) / SLOWEST_BYTES_PER_SECOND
+    // A session that reads an upload is idle too.
+    const upload = slowestTransferMs(traffic().bytesWritten - this.#writtenBefore) / TICK_MS
     const isDue =
       spare >= 0 || silence.seconds >= Math.min(askedAt + PROBE_PAUSE, socketTimeoutSeconds)
     if (finding === 'gone' && isDue) cut('it no longer has the session, or has been replaced')
