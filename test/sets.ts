@@ -63,7 +63,7 @@ export const SETS = {
       'embed/chaos': 'chaos',
       'embed/check': 'acls,consumers',
       'embed/init': 'acls,init-file,loading,yaml-file',
-      env: 'directory-lock,freed-memory,http-admission,http-server,network,object-stores,send-files,trust-anchors',
+      env: 'directory-lock,freed-memory,http-admission,http-server,network,object-stores,send-files,socket-contract,trust-anchors',
       gateways: 'ended-logins,openapi,owners,webhook-access,webhooks',
       'gateways/event-hubs': 'links,messages,owner-levels,tokens',
       'gateways/events': 'guards,streams',

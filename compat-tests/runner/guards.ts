@@ -331,6 +331,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'from-git-global': [...PACKAGE, ...own('runtimes/')],
   'from-git-node26': [...PACKAGE, ...own('runtimes/')],
   'npm-test-node26': [...PACKAGE, 'src/env/node/', 'test/native/', 'test/vitest.config.ts'],
+  'sockets-node24': ['src/env/node/network', 'test/unit/env/socket-contract.test.ts'],
   'go-vet': [
     ...own('go/', 'capture/every-version/', 'containers/go/', 'event-hubs/go/', 'pubsub/go/'),
     'bench/clients/fleet/',

@@ -5,7 +5,7 @@ import { lastReleaseMain } from '../last-release/checkout.ts'
 import { headCommit } from './checkout.ts'
 import type { Suite } from './suite.ts'
 import { TEST_GROUPS, testGroupOf } from './test-groups.ts'
-import { compatFolder } from './toolchains.ts'
+import { compatFolder, node24 } from './toolchains.ts'
 import { onNode26 } from './variants.ts'
 
 const COMMON = { limitMs: 15 * 60_000, ownBroker: true }
@@ -79,6 +79,19 @@ export const testSuites: readonly Suite[] = [
     ...COMMON,
     prepare: () =>
       onNode26({ command: 'npm', parameters: ['test', '--', ...REPORTERS], environment: UNSET }),
+  },
+  {
+    name: 'sockets-node24',
+    what: 'the contract of sockets on Node 24',
+    ...COMMON,
+    prepare: () => ({
+      command: node24().node,
+      parameters: [
+        join(compatFolder, '../node_modules/vitest/vitest.mjs'),
+        ...['run', '--config', 'test/vitest.config.ts', ...REPORTERS, 'socket-contract'],
+      ],
+      environment: { ...UNSET, OTTLA_TEST_SEED: String(seedOfCommit()), OTTLA_TEST_RUNS: '100' },
+    }),
   },
   simulation('broker', 'one broker', '--seeds 8 --duration 6000'),
   simulation('cluster', 'a cluster', '--cluster --seeds 8 --duration 6000'),

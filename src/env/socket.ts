@@ -16,7 +16,7 @@ export interface Socket {
    */
   readonly peerCertificate: Buffer | undefined
   start(receiver: SocketReceiver): void
-  /** Stops and resumes reading. No bytes are delivered from within `resume`. */
+  /** Stops and resumes reading. No bytes are delivered during a pause, or from within `resume`. */
   pause(): void
   resume(): void
   /** Set while reading waits for the scheduler after a large read. Bytes may be unread then. */
@@ -49,7 +49,8 @@ export interface Socket {
 export interface SocketReceiver {
   /**
    * Returns a buffer with free space for the next bytes. Called before every read, so the receiver
-   * can have a large frame read directly into its own buffer.
+   * can have a large frame read directly into its own buffer. That may be as early as the end of
+   * the read before it.
    */
   readTarget(): Buffer
   /**

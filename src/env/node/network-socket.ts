@@ -306,9 +306,10 @@ export class NodeSocket implements Socket {
       this.#handle = readInto(socket, {
         buffer: () => (this.#paused ? overflow : this.#receiver!.readTarget()),
         callback: (length, buffer) => {
-          if (buffer === overflow) {
+          // TLS delivers during a pause too, which may have begun after the buffer was chosen.
+          if (buffer === overflow || this.#paused) {
             // The stream buffers these bytes, and does not end before they have been read.
-            socket.push(Buffer.from(overflow.subarray(0, length)))
+            socket.push(Buffer.from(buffer.subarray(0, length)))
             this.#dealOut(socket)
           } else {
             this.#received(length)

@@ -263,8 +263,8 @@ class TlsSocket implements Socket {
       return
     }
     this.#secure = overTls(secure, this.addresses, this.#reading, certificate)
-    this.#secure.start(this.#receiver)
     if (this.#paused) this.#secure.pause()
+    this.#secure.start(this.#receiver)
   }
 
   failed(error: Error): void {
@@ -280,6 +280,10 @@ class TlsSocket implements Socket {
   resume(): void {
     this.#paused = false
     this.#secure?.resume()
+  }
+
+  acknowledge(): void {
+    this.#secure?.acknowledge()
   }
 
   readonly sendsFiles = false

@@ -1,5 +1,6 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
+import { fstatSync } from 'node:fs'
 import net from 'node:net'
 import { Duplex } from 'node:stream'
 import tls from 'node:tls'
@@ -13,6 +14,7 @@ import {
 } from '../../../src/env/env.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { openSslName } from '../../../src/env/node/network-tls.ts'
+import { systemCalls } from '../../../src/env/node/system-calls.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { selfSigned } from '../../../src/security/self-signed.ts'
 
@@ -152,6 +154,16 @@ describe('TLS listeners', () => {
     await closed
     expect(Buffer.concat(arrived).equals(Buffer.concat([...chunks, Buffer.from('end')]))).toBe(true)
     expect(written).toEqual(['all', 'nothing'])
+  })
+
+  test.runIf(systemCalls())('received bytes can be acknowledged at once', async () => {
+    const { listener, next } = await echoServer()
+    await exchange(client(listener.port), Buffer.from('x'))
+    const acknowledge = vi.spyOn(systemCalls()!, 'acknowledge')
+    cleanUp.push(() => acknowledge.mockRestore())
+    const { socket } = await next()
+    socket.acknowledge?.()
+    expect(acknowledge.mock.calls.map(([file]) => fstatSync(file).isSocket())).toEqual([true])
   })
 
   test('older protocol versions are refused', async () => {
