@@ -47,7 +47,7 @@ export const SETS = {
       'broker/quorum': 'sole-voter-log',
       'broker/replica':
         'back-pressure,delivery-property,fetch-sessions,follower-plan,misplaced-keys,replication,session-order',
-      'broker/server': 'forwarding,limits,node-logins,sasl,secure-cluster,tls',
+      'broker/server': 'forwarding,limits,node-logins,reading-model,sasl,secure-cluster,tls',
       'broker/share': 'acquirer,subscribed-records,waiting-dead-letters',
       'broker/tiered': 'local-faults,probe,reading',
       cli: 'chaos-and-check,command-table,descriptors,detach,embedded-kafka,failover,first-port,growing-cluster,healthcheck,image-nodes,init,instances,main,registry-access,run,services',

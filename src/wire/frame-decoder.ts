@@ -11,7 +11,8 @@ const SCRATCH_BYTES = 64 * 1024
 const CARRY_BYTES = 32 * 1024
 /**
  * The size of the first read after a frame that exceeded the shared buffer. The next frame is
- * likely as large, and a short read means that less of it has to be copied.
+ * likely as large, and a short read means that less of it has to be copied. Reads are also that
+ * short while memory is exhausted, and until the first of them is full.
  */
 const HEAD_BYTES = 4 * 1024
 const LENGTH_BYTES = 4
@@ -85,6 +86,7 @@ export class FrameDecoder {
   /** Frames up to this size get all their memory at once: twice the size of recent ones. */
   #trustedBytes = 0
   #readingFrame = false
+  #hasFilledRead = false
   #chargedBytes = 0
 
   constructor(scratch: ReadScratch, maxFrameBytes: number, memory: FrameMemory) {
@@ -99,6 +101,21 @@ export class FrameDecoder {
       return this.#filled === this.#frameBytes ? 0 : LENGTH_BYTES + this.#filled
     }
     return this.#carry === undefined ? 0 : this.#carry.length
+  }
+
+  /** The length of the frame that has its own buffer; 0 if there is none. */
+  get frameBytes(): number {
+    return this.#frame === undefined ? 0 : this.#frameBytes
+  }
+
+  /** What has arrived of that frame or of another incomplete one, without the length field. */
+  get head(): Buffer {
+    return this.#frame?.subarray(0, this.#filled) ?? this.#carry?.subarray(LENGTH_BYTES) ?? NOTHING
+  }
+
+  /** The memory of all bytes that have not been taken. */
+  get heldBytes(): number {
+    return this.#chargedBytes
   }
 
   /** Reports whether the next bytes of the incomplete frame need no further memory. */
@@ -121,7 +138,9 @@ export class FrameDecoder {
     const frame = this.#frame
     this.#readingFrame = frame !== undefined && this.#filled < frame.length
     if (this.#readingFrame) return frame!.subarray(this.#filled)
-    return this.#lastBytes > SCRATCH_BYTES ? this.#scratch.headArea : this.#scratch.readArea
+    const isShort =
+      !this.#hasFilledRead || this.#lastBytes > SCRATCH_BYTES || this.#memory.isExhausted
+    return isShort ? this.#scratch.headArea : this.#scratch.readArea
   }
 
   /**
@@ -135,6 +154,7 @@ export class FrameDecoder {
       if (!this.#memory.isExhausted) this.#growFrame()
       return
     }
+    this.#hasFilledRead ||= length >= HEAD_BYTES
     if (this.#position < this.#limit) {
       this.#appendToHeld(length)
       return

@@ -1,21 +1,21 @@
 /**
  * Counts the request bytes that this process holds outside the shared read scratch: incomplete
  * frames, waiting frames, and frames whose request is still in progress. Bytes that have arrived
- * are always accepted. The owner of the sockets stops reading on `exhausted` and resumes on
- * `relieved`.
+ * are always accepted. The owner of the sockets stops reading on `exhausted`, and looks what it may
+ * resume on `released`.
  */
 export class FrameMemory {
   readonly limitBytes: number
   readonly #exhausted: () => void
-  readonly #relieved: () => void
+  readonly #released: () => void
   #usedBytes = 0
   #isExhausted = false
   #isOverdrawn = false
 
-  constructor(limitBytes: number, exhausted: () => void, relieved: () => void) {
+  constructor(limitBytes: number, exhausted: () => void, released: () => void) {
     this.limitBytes = limitBytes
     this.#exhausted = exhausted
-    this.#relieved = relieved
+    this.#released = released
   }
 
   get usedBytes(): number {
@@ -26,7 +26,7 @@ export class FrameMemory {
     return this.#isExhausted
   }
 
-  /** True once twice the limit is in use, until `relieved` is called. */
+  /** True while about twice the limit is in use. */
   get isOverdrawn(): boolean {
     return this.#isOverdrawn
   }
@@ -41,12 +41,14 @@ export class FrameMemory {
     this.#exhausted()
   }
 
+  /** Counts bytes no longer. Calls `released` if memory was exhausted. */
   release(bytes: number): void {
     this.#usedBytes -= bytes
+    if (!this.#isExhausted) return
     // The margin of an eighth prevents reads from stopping and resuming with every frame.
-    if (!this.#isExhausted || this.#usedBytes > this.limitBytes - this.limitBytes / 8) return
-    this.#isExhausted = false
-    this.#isOverdrawn = false
-    this.#relieved()
+    const withMarginBytes = this.#usedBytes + this.limitBytes / 8
+    this.#isExhausted = withMarginBytes > this.limitBytes
+    this.#isOverdrawn &&= withMarginBytes > 2 * this.limitBytes
+    this.#released()
   }
 }

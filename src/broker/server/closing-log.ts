@@ -21,15 +21,16 @@ export type CloseReason =
   | 'handler failed'
   | 'records are missing on disk'
   | 'failure that acks=0 cannot report'
+  | 'requests may be lost'
   | 'not serving yet'
   | 'shutdown'
 
 /** Reasons that occur with well-behaved clients; logged at debug level. */
-const ORDINARY: ReadonlySet<CloseReason> = new Set([
-  'idle',
+const ORDINARY: ReadonlySet<CloseReason> = new Set(['idle', 'not serving yet', 'shutdown'])
+/** These occur with well-behaved clients too, but may drop requests; logged at info level. */
+const DROPPING: ReadonlySet<CloseReason> = new Set([
   'failure that acks=0 cannot report',
-  'not serving yet',
-  'shutdown',
+  'requests may be lost',
 ])
 const SILENCE_MS = 10_000
 
@@ -59,6 +60,7 @@ export class ClosingLog {
     const all = suppressed === 0 ? { reason, ...fields } : { reason, ...fields, suppressed }
     if (reason === 'handler failed') this.#logger.error(all, 'a request failed unexpectedly')
     else if (ORDINARY.has(reason)) this.#logger.debug(all, 'connection closed')
+    else if (DROPPING.has(reason)) this.#logger.info(all, 'connection closed')
     else this.#logger.warn(all, 'connection closed')
   }
 }

@@ -8,6 +8,7 @@ import type { ClientQuotas } from '../quota/client-quotas.ts'
 import type { ApiEntry } from './api-entries.ts'
 import type { BurstQueue } from './burst-queue.ts'
 import type { CloseReason } from './closing-log.ts'
+import type { MemoryLine } from './connection-reader.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { ServerLimits } from './server-limits.ts'
 
@@ -23,6 +24,7 @@ export interface ConnectionHost<Connection> {
   readonly scratch: ReadScratch
   readonly header: HeaderReader
   readonly memory: FrameMemory
+  readonly readThrottle: MemoryLine
   readonly maxFrameBytes: number
   readonly limits: ServerLimits
   /**
@@ -36,8 +38,6 @@ export interface ConnectionHost<Connection> {
   flushLater(connection: Connection): void
   /** Calls the connection's `work` once other connections have had their turn. */
   workLater(connection: Connection): void
-  /** Called when a connection has received a complete frame. */
-  frameCompleted(connection: Connection): void
   /** Called with the change, in bytes, of the memory that unsent responses hold. */
   unsentChanged(bytes: number): void
   /** Called when the broker decides to close a connection. Responses may still have to be sent. */

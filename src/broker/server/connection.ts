@@ -6,12 +6,11 @@ import { DiskError, type Socket, type SocketReceiver, TlsError } from '../../env
 import { FrameDecoder } from '../../wire/frame-decoder.ts'
 import { CLOSE_CONNECTION, NO_RESPONSE, type RequestContext } from '../api/request-context.ts'
 import type { ApiEntry } from './api-entries.ts'
-import { ArrivalTime } from './arrival-time.ts'
 import type { CloseReason } from './closing-log.ts'
 import type { ConnectedClient } from './connected-client.ts'
 import type { ConnectionHost } from './connection-host.ts'
+import { ConnectionReader } from './connection-reader.ts'
 import { isLong } from './long-request.ts'
-import { ReceiveDeadline } from './receive-deadline.ts'
 import { RequestDispatcher } from './request-dispatcher.ts'
 import { encodeResponse, type Outcome } from './response-encoding.ts'
 import { ResponseQueue } from './response-queue.ts'
@@ -20,28 +19,13 @@ import { MAX_MS_PER_TURN, MAX_PIPELINED_REQUESTS, MAX_REQUESTS_PER_TURN } from '
 import { UnsentResponses } from './unsent-responses.ts'
 
 /**
- * Bytes read ahead while a request waits. Reading on lets the broker notice a client that
- * disconnects while its Fetch waits, even if the client has already sent the next request.
- */
-const MAX_WAITING_BYTES = 64 * 1024
-/**
- * The share of the frame timeout that applies once request memory stays exhausted. The timeout is
- * shorter then, because a stalled client stops all others.
- */
-const SHARE_WITHOUT_MEMORY = 0.1
-/**
- * The lowest effective limit on a connection's unsent responses. Below this size, the socket does
- * not reliably report when everything has been sent.
- */
-const MIN_RESPONSE_BYTES = 64 * 1024
-
-/**
  * One client connection. Requests start in the order of arrival, and responses leave in that order.
  * `pipelined` (api-row.ts) says which requests may overlap.
  *
  * | state | reads | starts requests | ends when |
  * | --- | --- | --- | --- |
- * | ready | while limits allow and little is waiting | yes | closed or finishing |
+ * | ready | as `readingOf` says | yes | closed or finishing |
+ * | ready, but the socket has closed | no | those that had arrived | the last one has started |
  * | finishing | to notice the end of the stream | no | the last response is sent |
  * | closed | no | no | – |
  *
@@ -52,19 +36,17 @@ export class Connection implements SocketReceiver {
   readonly client: ConnectedClient
   readonly socket: Socket
   readonly unsent: UnsentResponses
+  readonly reader: ConnectionReader
   readonly #host: ConnectionHost<Connection>
   readonly #decoder: FrameDecoder
   readonly #dispatcher: RequestDispatcher
   readonly #sasl: SaslAuthenticator | undefined
   #state: 'ready' | 'finishing' | 'closed' = 'ready'
+  #isSocketClosed = false
 
   readonly #responses: ResponseQueue
   /** True if the next request must wait for the latest one, although their API is pipelined. */
   #isAlone = false
-  /** True if a complete frame has arrived that may not start yet. */
-  #frameWaiting = false
-  /** True while the next request waits: for `admit`, or for a raw SASL token to be checked. */
-  #held = false
   #turn = -1
   #startedInTurn = 0
   /** The time at which the second request of this turn of the event loop was ready to start. */
@@ -72,12 +54,6 @@ export class Connection implements SocketReceiver {
   #sawRequest = false
 
   #flushDue = false
-
-  #reading = true
-  #memoryPaused = false
-  /** Deadline of the incomplete frame at the end of the stream. */
-  readonly #receiveDeadline = new ReceiveDeadline()
-  readonly #arrival: ArrivalTime
   #lastActiveAtMs: number
 
   constructor(host: ConnectionHost<Connection>, socket: Socket, client: ConnectedClient) {
@@ -95,7 +71,14 @@ export class Connection implements SocketReceiver {
     const maxFrameBytes =
       this.#sasl === undefined ? host.maxFrameBytes : host.limits.beforeAuthenticationBytes
     this.#decoder = new FrameDecoder(host.scratch, maxFrameBytes, host.memory)
-    this.#arrival = new ArrivalTime(host.clock, socket)
+    this.reader = new ConnectionReader(host, {
+      socket,
+      client,
+      decoder: this.#decoder,
+      dispatcher: this.#dispatcher,
+      responses: this.#responses,
+      unsent: this.unsent,
+    })
     this.#lastActiveAtMs = host.nowMs
   }
 
@@ -104,7 +87,10 @@ export class Connection implements SocketReceiver {
   }
 
   received(length: number): void {
-    if (this.#state !== 'ready') return
+    if (this.#state !== 'ready') {
+      if (this.reader.phase === 'finishing') this.#logLoss('shutdown')
+      return
+    }
     this.#lastActiveAtMs = this.#host.nowMs
     this.#decoder.received(length)
     this.work()
@@ -118,7 +104,10 @@ export class Connection implements SocketReceiver {
     if (this.#state === 'ready') this.work()
   }
 
-  /** Called when the socket has closed, whichever side closed it. */
+  /**
+   * Called when the socket has closed, whichever side closed it. Complete requests are still carried
+   * out: a producer with acks=0 closes as soon as it has sent them.
+   */
   closed(error: Error | undefined): void {
     if (error instanceof TlsError && this.#state === 'ready') {
       this.#host.closing(this, 'no TLS handshake', { problem: error.message })
@@ -126,7 +115,19 @@ export class Connection implements SocketReceiver {
     if (error instanceof DiskError) {
       this.#host.closing(this, 'records are missing on disk', { problem: error.message })
     }
-    this.#release()
+    const { reader } = this
+    if (error !== undefined && this.#state === 'ready') {
+      if (reader.isProducing || !reader.isReading) this.#logLoss(error.message)
+    }
+    if (this.#state !== 'ready' || !reader.isFrameWaiting) {
+      this.#release()
+      return
+    }
+    this.#isSocketClosed = true
+    reader.phase = 'ended'
+    this.unsent.drop()
+    this.client.close()
+    this.work()
   }
 
   /** Starts the requests that may start, keeps the rest, and pauses or resumes reading. */
@@ -139,14 +140,19 @@ export class Connection implements SocketReceiver {
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error
       const problem = this.#sawRequest ? undefined : otherProtocol(this.#decoder.lengthBytes)
-      this.#closeBehindResponses('malformed request', { problem: problem ?? error.message })
+      // An expired session has the low limit on frames that applies before a login.
+      const reason = this.client.sasl?.isExpired ? 'session expired' : 'malformed request'
+      this.#closeBehindResponses(reason, { problem: problem ?? error.message })
       return
     }
-    if (this.#decoder.partialBytes === 0) this.#receiveDeadline.end()
-    else if (started > 0 || this.#receiveDeadline.sinceMs === undefined)
-      this.#receiveDeadline.begin(this.#host.nowMs)
-    this.#readOrNot()
-    if (started > 0 || this.#frameWaiting) this.#host.frameCompleted(this)
+    if (this.#isSocketClosed && !this.reader.isFrameWaiting) this.#release()
+    else this.reader.decoded(started > 0)
+  }
+
+  /** Called when the memory for requests runs out, which may be in the middle of `work`. */
+  memoryExhausted(): void {
+    this.reader.update()
+    if (this.reader.isFrameWaiting && this.#dispatcher.isThrottled) this.#host.workLater(this)
   }
 
   /** Sends the responses of this turn of the event loop in one write. */
@@ -160,21 +166,32 @@ export class Connection implements SocketReceiver {
   /** Continues after a response: starts waiting requests, or ends a finishing connection. */
   #goOn(): void {
     if (this.#state === 'finishing') this.#endIfDone()
-    else if (this.#frameWaiting || !this.#reading) this.work()
+    else if (this.reader.isFrameWaiting || !this.reader.isReading) this.work()
   }
 
-  /** Accepts no new requests, and closes once those in progress are answered. */
+  /**
+   * Accepts no new requests, and closes once those in progress are answered. Reading continues, and
+   * the data is dropped: otherwise a disconnecting client would go unnoticed, and a process that
+   * only waits for its last responses would have nothing to keep it alive.
+   */
   finish(): void {
     if (this.#state !== 'ready') return
+    if (this.reader.isFrameWaiting || !this.reader.isReading) this.#logLoss('shutdown')
+    this.#finish(this.#isSocketClosed ? 'ended' : 'finishing')
+  }
+
+  #finish(phase: 'finishing' | 'ended'): void {
     this.#state = 'finishing'
     this.client.isEnding = true
-    this.#decoder.close()
-    this.#frameWaiting = false
-    // Reading continues, and the data is dropped: otherwise a disconnecting client would go
-    // unnoticed, and a process that only waits for its last responses would have nothing to keep it
-    // alive.
-    this.#readAgain()
+    this.#endReading(phase)
     this.#endIfDone()
+  }
+
+  #endReading(phase: 'finishing' | 'ended'): void {
+    this.reader.phase = phase
+    this.reader.isFrameWaiting = false
+    this.#decoder.close()
+    this.reader.update()
   }
 
   get isOpen(): boolean {
@@ -183,47 +200,29 @@ export class Connection implements SocketReceiver {
 
   /** True if nothing has arrived that is not answered yet. */
   get isQuiet(): boolean {
-    return !this.#isBusy && !this.#flushDue && !this.isReceivingFrame && !this.socket.readTurn
+    const isReceiving = this.reader.isReceivingFrame || this.socket.readTurn !== undefined
+    return !this.#isBusy && !this.#flushDue && !isReceiving && this.reader.isReading
   }
 
   get #isBusy(): boolean {
-    return this.#responses.length > 0 || this.#frameWaiting || this.unsent.queuedBytes > 0
+    return this.#responses.length > 0 || this.reader.isFrameWaiting || this.unsent.queuedBytes > 0
   }
 
   /** Closes at once. Unsent responses are lost. */
   close(reason: CloseReason, fields: object = {}): void {
     if (this.#state === 'closed') return
-    this.#host.closing(this, reason, { clientId: loggable(this.#dispatcher.clientId), ...fields })
-    this.socket.destroy()
+    this.#log(reason, fields)
     this.#release()
+    this.socket.destroy()
   }
 
-  /**
-   * Stops reading because all connections together hold too many request bytes. A frame is still
-   * read until it has filled the memory that it has.
-   */
-  pauseForMemory(): void {
-    this.#memoryPaused = true
-    this.#readOrNot()
+  #log(reason: CloseReason, fields: object): void {
+    this.#host.closing(this, reason, { clientId: loggable(this.#dispatcher.clientId), ...fields })
   }
 
-  resumeForMemory(): void {
-    this.#memoryPaused = false
-    this.#readOrNot()
-  }
-
-  /** True if the stream ends in an incomplete frame. */
-  get isReceivingFrame(): boolean {
-    return this.#decoder.partialBytes > 0
-  }
-
-  get isReading(): boolean {
-    return this.#reading
-  }
-
-  /** When the incomplete frame began, or `Number.MAX_VALUE` without one. */
-  get partialSinceMs(): number {
-    return this.#receiveDeadline.sinceMs ?? Number.MAX_VALUE
+  /** Logs that the connection ends with requests that have not started, or may be unread. */
+  #logLoss(problem: string): void {
+    this.#log('requests may be lost', { problem })
   }
 
   /**
@@ -234,8 +233,11 @@ export class Connection implements SocketReceiver {
     return this.#responses.waitingRequestBytes
   }
 
-  /** Enforces the connection's deadlines. `lacksMemory` is true if memory stays exhausted. */
-  sweep(lacksMemory: boolean): void {
+  /**
+   * Enforces the connection's deadlines. `lacksMemory` is true if memory stays exhausted, and
+   * `isLineMoving` if an incomplete frame is read nevertheless.
+   */
+  sweep(lacksMemory: boolean, isLineMoving: boolean): void {
     const { nowMs, limits } = this.#host
     const { unsent } = this
     if (unsent.queuedBytes > 0) {
@@ -245,22 +247,16 @@ export class Connection implements SocketReceiver {
         return
       }
     }
-    const { partialBytes } = this.#decoder
-    // The deadline also applies to frames that wait for memory: together they may hold all of it,
-    // and without reading the broker cannot tell which of their clients are gone.
-    const behindMs =
-      this.#reading || this.#memoryPaused
-        ? this.#receiveDeadline.behindMs(nowMs, partialBytes, limits.frameMinBytesPerSecond)
-        : 0
-    const share = lacksMemory && this.#reading ? SHARE_WITHOUT_MEMORY : 1
-    if (behindMs > limits.frameMs * share) {
-      this.close('request arrives too slowly', { receivedBytes: partialBytes })
+    if (this.reader.checkIsTooSlow(lacksMemory, isLineMoving)) {
+      this.close('request arrives too slowly', { receivedBytes: this.#decoder.partialBytes })
       return
     }
     if (this.#sasl?.isOverdue) {
       this.close('no authentication in time')
       return
     }
+    // A client that is not read may have sent requests.
+    if (this.#state === 'ready' && !this.reader.isReading) this.#lastActiveAtMs = nowMs
     if (limits.idleMs >= 0 && !this.#isBusy && nowMs - this.#lastActiveAtMs > limits.idleMs) {
       this.close('idle')
     }
@@ -269,8 +265,8 @@ export class Connection implements SocketReceiver {
   #startNext(): boolean {
     if (this.#state !== 'ready') return false
     const decoder = this.#decoder
-    this.#frameWaiting = decoder.next()
-    if (!this.#frameWaiting || !this.#mayStart()) return false
+    this.reader.isFrameWaiting = decoder.next()
+    if (!this.reader.isFrameWaiting || !this.#mayStart()) return false
     if (this.#sasl?.expectsRawToken) return this.#takeRawToken(this.#sasl)
     const host = this.#host
     const header = host.header
@@ -342,11 +338,11 @@ export class Connection implements SocketReceiver {
     if (this.#responses.length > 0) return false
     const token = Buffer.from(decoder.bytes.subarray(decoder.start, decoder.end))
     decoder.take()
-    this.#held = true
+    this.reader.isHeld = true
     sasl.checkRawToken(
       token,
       (frame) => {
-        this.#held = false
+        this.reader.isHeld = false
         if (this.#state === 'closed') return
         this.#deliver([frame])
         this.work()
@@ -358,9 +354,9 @@ export class Connection implements SocketReceiver {
 
   #mayStart(): boolean {
     const host = this.#host
-    if (this.#held || this.#dispatcher.isThrottled) return false
+    if (this.reader.isHeld || this.reader.isThrottled) return false
     if (this.#responses.length >= MAX_PIPELINED_REQUESTS) return false
-    if (this.#responsesPileUp()) return false
+    if (this.reader.responsesPileUp) return false
     if (this.#turn !== host.turn) {
       this.#turn = host.turn
       this.#startedInTurn = 0
@@ -382,12 +378,6 @@ export class Connection implements SocketReceiver {
     )
   }
 
-  #responsesPileUp(): boolean {
-    const { sizeBytes } = this.unsent
-    if (sizeBytes < MIN_RESPONSE_BYTES) return false
-    return sizeBytes >= this.#host.limits.connectionResponseBytes
-  }
-
   #mayOverlap(entry: ApiEntry | undefined): boolean {
     const { last } = this.#responses
     if (last === undefined) return true
@@ -404,9 +394,9 @@ export class Connection implements SocketReceiver {
   }
 
   #waitFor(admission: Promise<void>, entry: ApiEntry, apiVersion: number): void {
-    this.#held = true
+    this.reader.isHeld = true
     const resume = () => {
-      this.#held = false
+      this.reader.isHeld = false
       this.work()
     }
     admission.then(resume, (error) => this.#requestFailed(entry, apiVersion, error))
@@ -458,7 +448,7 @@ export class Connection implements SocketReceiver {
       }
     }
     decoder.take()
-    const arrivedMs = this.#arrival.ofNext(frameBytes)
+    const arrivedMs = this.reader.arrival.ofNext(frameBytes)
     const context = this.#dispatcher.readHeader(entry, bytes, start, end, arrivedMs)
     const response = this.#dispatcher.dispatch(entry, context, bytes, start, end)
     const { usage, nextWaits } = context
@@ -480,7 +470,7 @@ export class Connection implements SocketReceiver {
 
   /** Queues a response for sending, or closes the connection if the handler asked for that. */
   #deliver(outcome: Outcome): void {
-    if (outcome === NO_RESPONSE) return
+    if (outcome === NO_RESPONSE || this.#isSocketClosed) return
     if (outcome === CLOSE_CONNECTION) {
       this.#closeBehindResponses('failure that acks=0 cannot report', {})
       return
@@ -505,14 +495,14 @@ export class Connection implements SocketReceiver {
    */
   #closeBehindResponses(reason: CloseReason, fields: object): void {
     if (this.#state !== 'ready') return
-    this.#host.closing(this, reason, { clientId: loggable(this.#dispatcher.clientId), ...fields })
+    this.#log(reason, fields)
     this.#responses.clear()
-    this.finish()
-    this.#stopReading()
+    this.#finish('ended')
   }
 
   #endIfDone(): void {
-    if (this.#responses.length === 0 && !this.#flushDue) this.socket.end()
+    if (this.#isSocketClosed) this.#release()
+    else if (this.#responses.length === 0 && !this.#flushDue) this.socket.end()
   }
 
   #requestFailed(entry: ApiEntry, apiVersion: number, error: unknown): void {
@@ -525,59 +515,12 @@ export class Connection implements SocketReceiver {
     if (error instanceof BrokenInvariant) this.#host.brokenInvariant(error)
   }
 
-  #readOrNot(): void {
-    if (this.#state !== 'ready') return
-    const full =
-      this.#frameWaiting && (this.#waitsBriefly || this.#decoder.waitingBytes >= MAX_WAITING_BYTES)
-    // Followers are always read: their requests complete those of producers, which frees memory.
-    const isSpared = this.client.isFollower || this.#decoder.hasRoom
-    const lacksMemory = this.#memoryPaused && !isSpared && !this.#mayBeginRequest
-    if (full || lacksMemory || this.#responsesPileUp()) this.#stopReading()
-    else this.#readAgain()
-    if (!this.#reading && this.client.appendQueue?.isBusy) this.#arrival.fallBehind()
-    this.#arrival.update(this.#reading && !this.#frameWaiting && !this.isReceivingFrame)
-  }
-
-  /**
-   * True if the next request only waits for its turn, or for checks of earlier batches. Nothing is
-   * read ahead then: the end of the stream would drop the waiting requests, and a producer with
-   * acks=0 closes as soon as it has sent them.
-   */
-  get #waitsBriefly(): boolean {
-    if (this.client.appendQueue?.isBusy) return true
-    return this.#responses.length === 0 && !this.#held && !this.#dispatcher.isThrottled
-  }
-
-  /**
-   * True if a client that has nothing in progress may send a request although memory is exhausted.
-   * Most are small enough to need none. Otherwise a single client with a few incomplete frames,
-   * which reconnects whenever it is disconnected, could stop all others.
-   */
-  get #mayBeginRequest(): boolean {
-    const isIdle = this.#responses.length === 0 && this.#decoder.partialBytes === 0
-    return isIdle && !this.#frameWaiting && !this.#host.memory.isOverdrawn
-  }
-
-  #readAgain(): void {
-    if (this.#reading) return
-    this.#reading = true
-    this.#receiveDeadline.resume(this.#host.nowMs)
-    this.socket.resume()
-  }
-
-  #stopReading(): void {
-    if (!this.#reading) return
-    this.#reading = false
-    this.#receiveDeadline.pause(this.#host.nowMs)
-    this.socket.pause()
-  }
-
   #release(): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     this.#responses.close()
     this.#dispatcher.close()
-    this.#decoder.close()
+    this.#endReading('ended')
     this.unsent.drop()
     this.#host.gone(this)
     this.client.close()

@@ -1,5 +1,7 @@
 import { FrameMemory } from '../../wire/frame-memory.ts'
 import type { Connection } from './connection.ts'
+import type { ConnectionReader, MemoryLine } from './connection-reader.ts'
+import type { Reading } from './read-rules.ts'
 
 /** Connections that resume reading per turn once memory is available again. */
 const RESUMED_PER_TURN = 16
@@ -7,21 +9,18 @@ const RESUMED_PER_TURN = 16
 const SWEEPS_OF_HIGH_LOAD = 3
 
 /**
- * Stops reading from all sockets while the request bytes held exceed their limit, and resumes them
- * oldest first. Clients that have nothing in progress may go on, until twice the limit is held.
- *
- * If incomplete frames alone filled the memory, none of it would ever be released. So while reading
- * is stopped, connections whose frame has memory left continue, and so does the one whose frame
- * began first, until that frame is complete or its deadline closes the connection. The limit is
- * therefore exceeded by one frame at most.
+ * The memory for requests, and the line of connections that wait for it. If incomplete frames alone
+ * filled the memory, none of it would ever be released. So one of them, the first in line, is read
+ * until it is complete or its deadline closes the connection.
  */
-export class ReadThrottle {
+export class ReadThrottle implements MemoryLine {
   readonly memory: FrameMemory
+  firstInLine: ConnectionReader | undefined
   readonly #connections: ReadonlySet<Connection>
   readonly #nextTurn: (run: () => void) => void
-  /** The connections that are paused for lack of memory, in the order in which they will resume. */
-  #paused = new Set<Connection>()
-  #favourite: Connection | undefined
+  /** The connections that wait for memory, in the order in which they will resume. */
+  readonly #line = new Set<ConnectionReader>()
+  #isAdvanceDue = false
   #sweepsSinceStop = 0
 
   constructor(
@@ -33,8 +32,10 @@ export class ReadThrottle {
     this.#nextTurn = nextTurn
     this.memory = new FrameMemory(
       limitBytes,
-      () => this.#stop(),
-      () => this.#resumeSome(),
+      () => {
+        for (const connection of connections) connection.memoryExhausted()
+      },
+      () => this.#released(),
     )
   }
 
@@ -43,47 +44,22 @@ export class ReadThrottle {
     return this.memory.isExhausted && this.#sweepsSinceStop >= SWEEPS_OF_HIGH_LOAD
   }
 
-  opened(connection: Connection): void {
-    if (!this.memory.isExhausted) return
-    this.#paused.add(connection)
-    connection.pauseForMemory()
+  changed(reader: ConnectionReader, reading: Reading): void {
+    if (reading === 'waits for memory') this.#line.add(reader)
+    else this.#line.delete(reader)
+    if (reading === 'waits' && reader === this.firstInLine) this.firstInLine = undefined
+    this.#advanceLater()
   }
 
-  frameCompleted(connection: Connection): void {
-    if (connection !== this.#favourite) return
-    this.#favourite = undefined
-    if (!this.memory.isExhausted) return
-    this.opened(connection)
-    this.#letOneRead()
+  frameCompleted(reader: ConnectionReader): void {
+    if (reader !== this.firstInLine) return
+    this.firstInLine = undefined
+    this.#advanceLater()
   }
 
-  gone(connection: Connection): void {
-    this.#paused.delete(connection)
-    if (connection !== this.#favourite) return
-    this.#favourite = undefined
-    if (this.memory.isExhausted) this.#letOneRead()
-  }
-
-  #stop(): void {
-    const oldestFirst = [...this.#connections].sort(
-      (one, other) => one.partialSinceMs - other.partialSinceMs,
-    )
-    this.#paused = new Set(oldestFirst)
-    for (const connection of oldestFirst) connection.pauseForMemory()
-    this.#letOneRead()
-  }
-
-  /**
-   * Frees memory while it is exhausted, and makes sure that one incomplete frame is being read.
-   * Must be called regularly, because there may have been no such frame when reading stopped, or
-   * the chosen connection may have stopped for another reason.
-   */
+  /** Frees memory while it is exhausted. Must be called regularly. */
   sweep(): void {
     if (this.memory.isExhausted && this.#sweepsSinceStop++ > 0) this.#closeLongestWaiting()
-    if (!this.memory.isExhausted || this.#favourite?.isReading) return
-    if (this.#favourite !== undefined) this.opened(this.#favourite)
-    this.#favourite = undefined
-    this.#letOneRead()
   }
 
   /**
@@ -103,32 +79,61 @@ export class ReadThrottle {
     }
   }
 
-  #letOneRead(): void {
-    for (const connection of this.#paused) {
-      if (!connection.isReceivingFrame || connection.isReading) continue
-      connection.resumeForMemory()
-      if (connection.isReading) {
-        this.#paused.delete(connection)
-        this.#favourite = connection
-        return
-      }
-      // This connection still does not read: its client takes no responses, or it is closing.
-      connection.pauseForMemory()
+  #released(): void {
+    if (!this.memory.isExhausted) {
+      this.#sweepsSinceStop = 0
+      this.firstInLine = undefined
+    }
+    this.#advanceLater()
+  }
+
+  /** The line moves at the end of the turn: a frame's memory is free for a moment as it starts. */
+  #advanceLater(): void {
+    if (this.#isAdvanceDue || this.#line.size === 0) return
+    this.#isAdvanceDue = true
+    this.#nextTurn(this.#advance)
+  }
+
+  readonly #advance = (): void => {
+    this.#isAdvanceDue = false
+    if (this.memory.isExhausted) this.firstInLine ??= this.#nextFrame()
+    this.firstInLine?.update()
+    const leftInLine = this.#line.size - RESUMED_PER_TURN
+    for (const reader of this.#line) {
+      if (this.#line.size <= leftInLine) return
+      reader.update()
     }
   }
 
-  readonly #resumeSome = (): void => {
-    if (this.memory.isExhausted) return
-    this.#sweepsSinceStop = 0
-    this.#favourite = undefined
-    let resumed = 0
-    for (const connection of this.#paused) {
-      if (resumed++ === RESUMED_PER_TURN) {
-        this.#nextTurn(this.#resumeSome)
-        return
-      }
-      this.#paused.delete(connection)
-      connection.resumeForMemory()
+  /**
+   * Returns the oldest incomplete frame beside which all other requests fit the limit. If the frames
+   * in line are too large for that by themselves, it returns the largest.
+   */
+  #nextFrame(): ConnectionReader | undefined {
+    const { usedBytes, limitBytes } = this.memory
+    let countedBytes = usedBytes
+    for (const { reader } of this.#connections) {
+      countedBytes -= reader.heldBytes - countedBytesOf(reader)
     }
+    let oldest: ConnectionReader | undefined
+    let largest: ConnectionReader | undefined
+    let lineBytes = 0
+    for (const reader of this.#line) {
+      if (!reader.isReceivingFrame) continue
+      const bytes = countedBytesOf(reader)
+      lineBytes += bytes
+      if (largest === undefined || bytes > countedBytesOf(largest)) largest = reader
+      if (countedBytes - bytes > limitBytes) continue
+      if (oldest === undefined || reader.partialSinceMs < oldest.partialSinceMs) oldest = reader
+    }
+    return largest && lineBytes - countedBytesOf(largest) > limitBytes ? largest : oldest
   }
+}
+
+/**
+ * Connections that hold little do not count, or long polls and throttled clients could stop the
+ * line. Requests that wait for the disk always do, since all others would end up beside them.
+ */
+function countedBytesOf({ heldBytes, holdsMuch, isHeld }: ConnectionReader): number {
+  return holdsMuch || isHeld ? heldBytes : 0
 }

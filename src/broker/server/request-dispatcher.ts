@@ -1,8 +1,9 @@
 import { ApiKey, type ApiName, type KafkaError, type Requests } from '#protocol'
 import type { Clock, Timer } from '../../env/env.ts'
+import { Operation } from '../../security/acls/acl.ts'
 import type { FrameMemory } from '../../wire/frame-memory.ts'
 import type { HeaderReader } from '../../wire/header-reader.ts'
-import { isOfService } from '../api/authorization/authorization.ts'
+import { accessOf, isOfService } from '../api/authorization/authorization.ts'
 import { CLOSED } from '../api/refusal-causes.ts'
 import {
   type BrokerContext,
@@ -51,6 +52,8 @@ const REMEMBERED_CLIENT_ID_LENGTH = 128
  * controller, and encodes the responses. Charges that work to the client's quotas.
  */
 export class RequestDispatcher {
+  /** The API of the latest request. */
+  apiKey = -1
   readonly #host: DispatchHost
   readonly #client: ConnectedClient
   readonly #throttleEnded: () => void
@@ -58,6 +61,7 @@ export class RequestDispatcher {
   /** The timer that ends the pause imposed by a quota, or undefined if there is no pause. */
   #throttleTimer: Timer | undefined
   #throttledUntilMs = 0
+  #isOfNode = false
   #isClosed = false
 
   constructor(host: DispatchHost, client: ConnectedClient, throttleEnded: () => void) {
@@ -92,9 +96,22 @@ export class RequestDispatcher {
     const { offered } = entry
     if (offered !== undefined && apiVersion >= offered[0] && apiVersion <= offered[1]) return true
     // Nodes and their services are not held to a release. A node shows only in its client id.
-    const from = frame.start + CLIENT_ID_OFFSET
-    const clientId = frame.bytes.toString('latin1', from, Math.min(from + 16, frame.end))
-    return claimsToBeService(this.#client) || isSentByNode(clientId)
+    return claimsToBeService(this.#client) || namesNode(frame.bytes, frame.start, frame.end)
+  }
+
+  /**
+   * Reports whether the client is another node: it says so, in its latest request or in the `head`
+   * of an incomplete one, and may act as one.
+   */
+  servesNode(head: Buffer): boolean {
+    const caller = this.#client
+    if (this.#isOfNode || caller.isFollower) return true
+    if (!caller.mayBeNode || caller.sasl?.isOpen === false) return false
+    if (!isSentByNode(this.#clientId) && !namesNode(head, 0, head.length)) return false
+    if (!caller.identify()) return false
+    const access = accessOf({ broker: this.#host.context, caller })
+    this.#isOfNode = access?.mayOnCluster(Operation.CLUSTER_ACTION) !== false
+    return this.#isOfNode
   }
 
   /** Notes a frame that is not served, if only `ottla.like` is the reason. */
@@ -121,6 +138,7 @@ export class RequestDispatcher {
   ): RequestContext {
     const { header, quotas } = this.#host
     const { apiVersion } = header
+    this.apiKey = entry.apiKey
     header.expectedClientId = this.#clientId
     header.readRest(bytes, start, end, apiVersion >= entry.flexibleSince)
     const { clientId } = header
@@ -255,4 +273,10 @@ export class RequestDispatcher {
     this.#isClosed = true
     this.#throttleTimer?.cancel()
   }
+}
+
+/** Reports whether the client id of a request, which may be incomplete, begins like a node's. */
+function namesNode(bytes: Buffer, start: number, end: number): boolean {
+  const from = start + CLIENT_ID_OFFSET
+  return isSentByNode(bytes.toString('latin1', from, Math.min(from + 16, end)))
 }

@@ -75,6 +75,7 @@ export class Server implements ConnectionHost<Connection> {
   readonly scratch = new ReadScratch()
   readonly header = new HeaderReader()
   readonly memory: FrameMemory
+  readonly readThrottle: ReadThrottle
   readonly maxFrameBytes: number
   limits: ServerLimits
   nowMs: number
@@ -85,7 +86,6 @@ export class Server implements ConnectionHost<Connection> {
   readonly #options: ServerOptions
   readonly failedLogins: FailedLogins
   readonly #closingLog: ClosingLog
-  readonly #readThrottle: ReadThrottle
   readonly #tls: TlsListeners
   readonly #sasl: SaslListeners | undefined
   readonly #certificatePrincipals = new Map<string, CertificatePrincipals>()
@@ -133,12 +133,12 @@ export class Server implements ConnectionHost<Connection> {
     const { config, logger, saslOf } = options
     this.#sasl = saslOf && new SaslListeners({ config, logger, saslOf })
     const queuedBytes = options.config.get('queued.max.request.bytes')
-    this.#readThrottle = new ReadThrottle(
+    this.readThrottle = new ReadThrottle(
       queuedBytes < 0 ? Number.MAX_VALUE : queuedBytes,
       this.#connections,
       (run) => this.clock.endOfTick(run),
     )
-    this.memory = this.#readThrottle.memory
+    this.memory = this.readThrottle.memory
     this.#connectionQuotas = new ConnectionQuotas({
       clock: this.clock,
       config: options.config,
@@ -319,10 +319,6 @@ export class Server implements ConnectionHost<Connection> {
     this.#atEndOfTick()
   }
 
-  frameCompleted(connection: Connection): void {
-    this.#readThrottle.frameCompleted(connection)
-  }
-
   unsentChanged(bytes: number): void {
     this.#unsentBytes += bytes
     this.#options.onUnsentChanged?.(this.#unsentBytes)
@@ -338,7 +334,6 @@ export class Server implements ConnectionHost<Connection> {
     this.failedLogins.note(connection.client)
     this.#connections.delete(connection)
     this.#relayed.delete(connection)
-    this.#readThrottle.gone(connection)
     const { listenerName, remoteAddress } = connection.client
     if (!this.#ofThisNode.delete(connection))
       this.#connectionQuotas.left(listenerName, remoteAddress)
@@ -429,7 +424,6 @@ export class Server implements ConnectionHost<Connection> {
     const connection = new Connection(this, socket, client)
     this.#connections.add(connection)
     socket.start(listener.name === EVENT_HUBS ? this.#relayFor(connection) : connection)
-    this.#readThrottle.opened(connection)
     return connection
   }
 
@@ -441,7 +435,6 @@ export class Server implements ConnectionHost<Connection> {
         throw new NetworkError('ECONNREFUSED', 'the services do not run')
       }
       this.#connections.delete(connection)
-      this.#readThrottle.gone(connection)
       this.#relayed.add(connection)
       const deadline = destroyLater()
       return this.relayTarget(client).finally(() => deadline.cancel())
@@ -514,9 +507,10 @@ export class Server implements ConnectionHost<Connection> {
     this.#sweeper = this.clock.after(coalescedMs(this.clock, sweepIntervalMs(this.limits)), () => {
       this.nowMs = this.clock.monotonicMs()
       this.limits = serverLimits(this.#options.config, this.#options.openFiles)
-      const { staysExhausted } = this.#readThrottle
-      for (const connection of this.#connections) connection.sweep(staysExhausted)
-      this.#readThrottle.sweep()
+      const { staysExhausted, firstInLine } = this.readThrottle
+      const isLineMoving = firstInLine !== undefined
+      for (const connection of this.#connections) connection.sweep(staysExhausted, isLineMoving)
+      this.readThrottle.sweep()
       if (this.#options.isMemoryAwaited?.()) this.#closeSlowestReaders()
       bigBuffers.sweep()
       this.#tls.sweep(this.nowMs)

@@ -113,7 +113,7 @@ export const networkKeys = {
     scope: 'node',
     default: 256 * MIB,
     odd: [-1, 64 * KIB],
-    doc: "Maximum bytes of all requests that are waiting or being processed. Beyond that, only clients that have nothing in progress may send a request, until twice as much is used. -1 for no limit, which is Kafka's default.",
+    doc: "Maximum bytes of all requests that are waiting or being processed. Beyond that, only other nodes are read, and requests of up to 64 KiB from clients that have nothing in progress. Producers may send those until twice as much is used. -1 for no limit, which is Kafka's default.",
   },
   'socket.request.max.bytes': {
     type: 'int',

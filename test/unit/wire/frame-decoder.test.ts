@@ -255,12 +255,12 @@ test('a very large length gets no more memory at once than any other', () => {
   expect(memory.usedBytes).toBe(8 * KIB)
 })
 
-test('a lack of memory and its end are reported once each', () => {
+test('a lack of memory is reported once, and then each release until it ends', () => {
   const told: string[] = []
   const memory = new FrameMemory(
     1000,
     () => told.push('exhausted'),
-    () => told.push('relieved'),
+    () => told.push('released'),
   )
   memory.charge(1000)
   expect(memory.isExhausted).toBe(false)
@@ -270,7 +270,8 @@ test('a lack of memory and its end are reported once each', () => {
   memory.release(600)
   expect(memory.isExhausted).toBe(true)
   memory.release(100)
-  expect(told).toEqual(['exhausted', 'relieved'])
+  expect(told).toEqual(['exhausted', 'released', 'released'])
+  expect(memory.isExhausted).toBe(false)
   memory.release(801)
-  expect(told.length).toBe(2)
+  expect(told.length).toBe(3)
 })

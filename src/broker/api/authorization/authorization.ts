@@ -33,7 +33,8 @@ export type AuthorizationFor<RequestFields, ResponseFields> = <
 export type Authorizations = { readonly [Name in ApiName]: Authorization<Name> | 'open' | 'inside' }
 
 /** Returns the current permissions of the caller; undefined if everything is allowed. */
-export function accessOf({ broker, caller }: RequestContext): Access | undefined {
+export function accessOf(context: Pick<RequestContext, 'broker' | 'caller'>): Access | undefined {
+  const { broker, caller } = context
   return broker.authorizer?.accessOf(caller, broker.metadata.current.acls)
 }
 

@@ -447,13 +447,14 @@ describe('request memory', () => {
     for (const client of silent) client.send(produce(1, 60 * KIB).subarray(0, 50 * KIB))
     await until(() => server.memory.isExhausted)
     other.send(heartbeat(1))
-    await clock.advance(40_000)
     await other.responses(1)
+    await clock.advance(40_000)
+    expect(server.memory.isExhausted).toBe(false)
   })
 
   test.each([
     ['have only begun', 1_000, 10 * MIB, 8, 5_000],
-    ['have sent a part', 30, 10 * MIB, 50 * KIB, 5_000],
+    ['have sent a part', 70, 10 * MIB, 50 * KIB, 5_000],
     ['are small', 300, 31 * KIB, 30 * KIB, 35_000],
   ])(
     'frames that %s and stall are closed together, and soon',
@@ -469,8 +470,9 @@ describe('request memory', () => {
       for (const client of stalled) client.send(beginning)
       await until(() => server.memory.isExhausted)
       other.send(heartbeat(1))
-      await clock.advance(withinMs)
       await other.responses(1)
+      await clock.advance(withinMs)
+      expect(server.memory.isExhausted).toBe(false)
     },
   )
 

@@ -299,7 +299,7 @@ test('a long request is answered while the clock stands still', async () => {
 })
 
 test('acks=0 gets no answer; a failure closes the connection after earlier answers', async () => {
-  const { connect, server, closeReasons } = await serve({
+  const { connect, server, log } = await serve({
     Produce: {
       versions: [3, 9],
       pipelined: 'always',
@@ -322,7 +322,9 @@ test('acks=0 gets no answer; a failure closes the connection after earlier answe
   )
   await client.closing()
   expect(client.correlationIds).toEqual([1, 3])
-  expect(closeReasons()).toEqual(['failure that acks=0 cannot report'])
+  expect(log).toMatchObject([
+    { level: 'info', fields: { reason: 'failure that acks=0 cannot report' } },
+  ])
   expect(server.connectionCount).toBe(0)
 })
 
@@ -576,7 +578,7 @@ test('a disconnect is noticed while a request waits and the next one has arrived
       versions: [4, 12],
       handle: ({ caller }) => {
         caller.onClose(() => gone.release())
-        return new Promise<HandlerResult<'Fetch'>>(() => {})
+        return gone.promise.then(() => CLOSE_CONNECTION)
       },
     },
   })
@@ -585,7 +587,7 @@ test('a disconnect is noticed while a request waits and the next one has arrived
   await answered(await connect(), 1)
   client.destroy()
   await gone.promise
-  expect(server.connectionCount).toBe(1)
+  await expect.poll(() => server.connectionCount).toBe(1)
 })
 
 test('handlers are notified when a connection closes', async () => {

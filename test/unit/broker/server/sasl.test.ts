@@ -255,6 +255,34 @@ describe('reauthentication (KIP-368)', () => {
     expect(log.map(({ fields }) => fields['reason'])).toContain('session expired')
   })
 
+  test('a large request on an expired session is logged as that', async () => {
+    const broker = await start({ 'connections.max.reauth.ms': '100' })
+    clock.freeze()
+    const client = await authenticated(broker)
+    const topic = {
+      name: 't',
+      numPartitions: 1,
+      replicationFactor: 1,
+      assignments: [],
+      configs: [],
+    }
+    const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }]
+    const poll = { maxWaitMs: 500, minBytes: 1, topics: [{ topic: 't', partitions }] }
+    client.send(
+      Buffer.concat([
+        requestFrame('CreateTopics', 7, 3, { topics: [topic], timeoutMs: 10_000 }),
+        requestFrame('Fetch', 12, 4, poll),
+      ]),
+    )
+    await client.responses(3)
+    // This response leaves after the end of the session, which lowers the limit on frames.
+    await clock.advance(500)
+    await client.responses(4)
+    client.send(Buffer.from([0, 0x10, 0, 0]))
+    await client.closing()
+    expect(log.flatMap(({ fields }) => fields['reason'] ?? [])).toEqual(['session expired'])
+  })
+
   test('the same user with the same mechanism succeeds', async () => {
     const client = await authenticated(await start({ 'connections.max.reauth.ms': '100000' }))
     client.send(Buffer.concat([handshake(1, 'PLAIN'), token(PLAIN_TOKEN), metadata]))
