@@ -255,6 +255,17 @@ test('a very large length gets no more memory at once than any other', () => {
   expect(memory.usedBytes).toBe(8 * KIB)
 })
 
+test('reads are short until one is full, and while memory is exhausted', () => {
+  const nothing = () => undefined
+  const memory = new FrameMemory(1000, nothing, nothing)
+  const decoder = new FrameDecoder(new ReadScratch(), 10 * KIB, memory)
+  expect(decoder.readTarget().length).toBe(4 * KIB)
+  decoder.received(4 * KIB)
+  expect(decoder.readTarget().length).toBe(64 * KIB)
+  memory.charge(1001)
+  expect(decoder.readTarget().length).toBe(4 * KIB)
+})
+
 test('a lack of memory is reported once, and then each release until it ends', () => {
   const told: string[] = []
   const memory = new FrameMemory(

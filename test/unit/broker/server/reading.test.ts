@@ -72,6 +72,18 @@ describe('a large request is read', () => {
     expect(started(client)).toHaveLength(1)
   })
 
+  test('while several incomplete ones exceed the limit each', async () => {
+    const { memory, connectMany, pass, started } = await start()
+    const clients = connectMany(3)
+    // Memory is lent while the frames begin, so that all of them grow.
+    memory.release(20 * MIB)
+    for (const client of clients) void client.send(produce(1, 5 * MIB), { pieces: 4 })
+    await pass(10)
+    memory.charge(20 * MIB)
+    await pass(200)
+    expect(clients.flatMap(started)).toHaveLength(3)
+  })
+
   test('while a throttled client has a complete one', async () => {
     const { connect, pass, started } = await start()
     const [slow, other] = [connect(THROTTLED), connect()]
@@ -110,6 +122,23 @@ test.each([
     expect(Math.floor(client.socket.writeProgress / (200 * KIB))).toBe(count)
   },
 )
+
+test('clients that fall silent while they wait in line are closed together', async () => {
+  const { node, connectMany, pass } = await start({ limitBytes: 64 * KIB })
+  const head = produce(1, MIB)(0, 'test').subarray(0, 10 * KIB)
+  for (const { socket } of connectMany(50)) socket.write([head])
+  await pass(45_000)
+  expect(node.server.memory.isExhausted).toBe(false)
+})
+
+test('the requests of a throttled client take no memory', async () => {
+  const { memory, connect, pass, started } = await start()
+  const client = connect(THROTTLED)
+  for (let count = 0; count < 2; count++) await client.send(produce(1, 200 * KIB))
+  await pass(1_000)
+  expect(started(client)).toHaveLength(1)
+  expect(memory.usedBytes).toBe(0)
+})
 
 test('a connection whose quota pauses it for longer than the idle time is not closed', async () => {
   const { node, connect, pass, started } = await start({ quotaBytesPerSecond: 50 })
