@@ -86,6 +86,8 @@ const WAL_LIMITS: readonly Settings[] = [
   { 'ottla.log.wal.max.bytes': '1048576' },
   { 'ottla.log.wal.max.bytes': '131072' },
 ]
+/** Two seeds in five have budgets that the small requests of the workloads fill. */
+const BUDGETS: readonly Settings[] = [{}, {}, smallBudgets(1_024), {}, smallBudgets(2_048)]
 /** Every seventh seed has disks on which several frames of the write-ahead log are in flight. */
 const STEADY_PACE: DiskPace = { ...NORMAL_PACE, syncMaxMs: 1.5, syncExtraMs: 6 }
 const HOUR_MS = 3_600_000
@@ -164,6 +166,14 @@ export async function simulateCluster(options: {
   return simulation.world.failingOnRejections(() => simulation.run(durationMs))
 }
 
+function smallBudgets(bytes: number): Settings {
+  return {
+    'queued.max.request.bytes': String(bytes),
+    'ottla.log.unwritten.max.bytes': String(bytes / 2),
+    'replica.fetch.response.max.bytes': String(bytes),
+  }
+}
+
 class ClusterSimulation {
   readonly world: World
   readonly #history = new History()
@@ -206,6 +216,7 @@ class ClusterSimulation {
       ...tiering?.settings,
       ...cast.settings,
       ...walLimit,
+      ...BUDGETS[seed % BUDGETS.length],
       ...(upkeep ? UPKEEP : {}),
     }
     this.#internet = new SimInternet(world)
