@@ -17,7 +17,7 @@ import {
   FIRST_VERSION_WITH_IDS,
   type SessionPartition,
 } from './fetch-session.ts'
-import { compareLastBatches } from './last-batches.ts'
+import { compareLastBatches, confirmBatches } from './last-batches.ts'
 import { lacksPermission, problemOf } from './problems.ts'
 import { emptyBatchesFor } from './tails.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
@@ -125,7 +125,8 @@ export class Fetcher {
       await this.#compare(connection, fresh.filter(isAwaiting).slice(0, AWAITED_COMPARISONS))
     } else if (nowMs >= this.#quietComparisonMs) {
       this.#quietComparisonMs = nowMs + QUIET_COMPARISON_MS
-      await this.#compare(connection, fresh.slice(0, QUIET_COMPARISONS))
+      if (fresh.length > 0) await this.#compare(connection, fresh.slice(0, QUIET_COMPARISONS))
+      else await this.#compare(connection, due, confirmBatches)
     }
     if (hasAdvanced) return
     // Wait before the next fetch, since a source may answer at once with nothing to send.
@@ -135,11 +136,12 @@ export class Fetcher {
     else await within(clock, leftMs, Promise.race(replicating), () => undefined)
   }
 
-  async #compare(connection: BrokerConnection, copies: readonly TrackedCopy[]): Promise<void> {
-    for (const [tracked, { otherFrom, errorCode }] of await compareLastBatches(
-      connection,
-      copies,
-    )) {
+  async #compare(
+    connection: BrokerConnection,
+    copies: readonly TrackedCopy[],
+    compare = compareLastBatches,
+  ): Promise<void> {
+    for (const [tracked, { otherFrom, errorCode }] of await compare(connection, copies)) {
       if (otherFrom !== undefined) {
         const reason = `the source has other records than the copy at offset ${otherFrom}, as after a restore or a loss`
         this.#obstructed(tracked, { lasting: reason })

@@ -21,6 +21,8 @@ import type { TrackedCopy } from './tracked-copy.ts'
 
 /** The bytes of one comparison. They count for the source's quota, which all partitions share. */
 const MAX_BYTES = 1024 * 1024
+/** A batch of up to this size is fetched at once. A larger one with the right time can wait. */
+const SMALL_BYTES = 2 * 1024
 
 /** With neither field, nothing shows that the source has other records than the copy. */
 export interface Verdict {
@@ -50,23 +52,40 @@ export async function compareLastBatches(
   const questions = all.map((last) => ({ ...last, time: Math.max(0, maxTimestampOf(last.own, 0)) }))
   const found = await answersOfLeader(connection, questions, 'read_uncommitted')
   const byKey = new Map(found.map((answer) => [partitionKey(answer), answer]))
-  const asked: LastBatch[] = []
-  let bytes = 0
-  for (const { time, ...last } of questions) {
+  const doubtful = questions.filter(({ time, ...last }) => {
     const { offset = -1, timestampMs } = byKey.get(partitionKey(last)) ?? {}
     const isInBatch = baseOffsetOf(last.own, 0) <= offset && offset <= lastOffsetOf(last.own, 0)
-    if (isInBatch && timestampMs === time) verdicts.set(last.tracked, {})
-    else if (bytes < MAX_BYTES) {
-      asked.push(last)
-      bytes += sizeOf(last.own, 0)
-    }
-  }
-  return asked.length === 0
-    ? verdicts
-    : new Map([...verdicts, ...(await byFetch(connection, asked))])
+    if (!isInBatch || timestampMs !== time || sizeOf(last.own, 0) <= SMALL_BYTES) return true
+    last.tracked.unconfirmed ??= last.own
+    verdicts.set(last.tracked, {})
+    return false
+  })
+  return new Map([...verdicts, ...(await byFetch(connection, doubtful))])
 }
 
-async function byFetch(connection: BrokerConnection, asked: readonly LastBatch[]) {
+/** Fetches some of the batches that have only been looked up: other records may have their time. */
+export async function confirmBatches(
+  connection: BrokerConnection,
+  copies: readonly TrackedCopy[],
+): Promise<Map<TrackedCopy, Verdict>> {
+  const batches = copies.flatMap((tracked): LastBatch[] => {
+    const { topic, partition, unconfirmed: own } = tracked
+    return own && tracked.comparedOn === connection ? [{ topic, partition, tracked, own }] : []
+  })
+  const verdicts = new Map(await byFetch(connection, batches))
+  for (const [tracked, { errorCode }] of verdicts) {
+    if (errorCode === undefined) tracked.unconfirmed = undefined
+  }
+  return verdicts
+}
+
+async function byFetch(connection: BrokerConnection, wanted: readonly LastBatch[]) {
+  let bytes = 0
+  const asked = wanted.filter(({ own }) => {
+    bytes += sizeOf(own, 0)
+    return bytes - sizeOf(own, 0) < MAX_BYTES
+  })
+  if (asked.length === 0) return []
   const topics = byTopic(asked).map(([topic, some]) => ({
     topic,
     partitions: some.map(({ partition, own }) => ({

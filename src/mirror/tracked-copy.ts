@@ -34,6 +34,8 @@ export class TrackedCopy {
   isOverdue = false
   /** The connection over which its last batch has been compared with the source's. */
   comparedOn: object | undefined
+  /** The header of a batch of which only the time has been compared so far. */
+  unconfirmed: Buffer | undefined
   readonly #clock: Clock
   #problem: { readonly text: string; readonly sinceMs: number } | undefined
   #latest: EndOffsetSample | undefined

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import {
   leaderEpochOf,
+  maxTimestampOf,
   stampCrc,
   stampLastOffsetDelta,
   stampOffset,
@@ -17,18 +18,18 @@ async function restartWith(source: OneBroker, edit: (batch: Buffer) => Buffer): 
   await source.start()
 }
 
-async function mirrored() {
+async function mirrored(second = 'b') {
   const [source, copy] = await Promise.all([oneBroker(), oneBroker()])
   await source.create('t')
-  await source.write('t', ['k=a', 'k=b'])
+  await source.write('t', ['k=a', `k=${second}`])
   await copy.must(`mirror create m -s ${source.address}`)
   await untilSame(source, copy, 't')
   return { source, copy }
 }
 
-const batchOf = (values: readonly string[], old: Buffer) => {
+const batchOf = (values: readonly string[], old: Buffer, timestampMs = Date.now() + 1_000) => {
   const records = values.map((value) => ({ key: Buffer.from('k'), value: Buffer.from(value) }))
-  const batch = buildBatch({ records, timestampMs: Date.now() + 1_000 })
+  const batch = buildBatch({ records, timestampMs })
   stampOffset(batch, 0, leaderEpochOf(old, 0))
   return batch
 }
@@ -40,6 +41,25 @@ it('a copy fails if its source has reused its offsets in the same epoch', async 
   await eventually(() => copy.must('mirror describe m')).toContain('as after a restore')
   expect((await copy.read('t')).values).toEqual(['0:a', '1:b'])
 })
+
+it.each([
+  ['small', 1, ['0:a', '1:b']],
+  ['large', 100_000, expect.anything()],
+])(
+  'a copy fails if other records have the offsets and the time of its %s last batch',
+  { tags: 'system' },
+  async (_, length, values) => {
+    const { source, copy } = await mirrored('b'.repeat(length))
+    await restartWith(source, (old) => {
+      const batches = ['c', 'd'].map((value) => batchOf([value], old, maxTimestampOf(old, 0)))
+      stampOffset(batches[1], 1, leaderEpochOf(old, 0))
+      return Buffer.concat(batches)
+    })
+    await source.write('t', ['f'])
+    await eventually(() => copy.must('mirror describe m')).toContain('as after a restore')
+    expect((await copy.read('t')).values).toEqual(values)
+  },
+)
 
 it('a copy goes on if compaction has changed its last batch at the source', async () => {
   const { source, copy } = await mirrored()
