@@ -64,8 +64,11 @@ export async function waitForRest(
   const complaint = complaintOf(idle)
   if (hasCrashed) throw new Error(`after ${waitedMs()} ms: ${complaint}`)
   const passes = `not.toReceiveRecord passes after ${waitedMs()} ms`
-  if (complaint !== undefined) warn(`${passes}, but ${complaint}`)
-  else if (lookMs < LINGER_MS && (timeoutMs ?? quietMs) === undefined) {
+  const isCut = (timeoutMs ?? quietMs) === undefined && spareMs < LONGEST_MS
+  const remedy = 'The time limit of its test has ended the wait: raise that first.'
+  const isHasty = async () => lookMs < LINGER_MS || (await unrest(options)).recent.length > 0
+  if (complaint !== undefined) warn(`${passes}, but ${complaint}${isCut ? `\n${remedy}` : ''}`)
+  else if (isCut && lookMs < QUIET_MS && (await isHasty())) {
     warn(`${passes} already, since its test is near the time limit. Raise that, or pass timeoutMs.`)
   }
 }

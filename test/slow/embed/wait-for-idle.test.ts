@@ -1,7 +1,9 @@
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { connectBroker, startCluster } from '../../../src/embed/index.ts'
 import { OPEN_ADMIN_PORT } from '../../../src/embed/open-admin-port.ts'
 import { matchers } from '../../../src/embed/runners/matchers.ts'
+import { testTimeOf } from '../../../src/embed/runners/test-time.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { connected } from '../../connected.ts'
 import { ShareConsumer } from '../../share-consumer.ts'
@@ -188,7 +190,35 @@ describe.each([
 
 it('not.toReceiveRecord warns if the time limit of its test leaves it little time', async () => {
   const [broker, warned] = [await started(), warnings()]
-  const task = { timeout: 30_000, result: { startTime: Date.now() - 28_500 } }
+  const task = { timeout: 31_000, result: { startTime: Date.now() - 29_500 } }
   await matchers.toReceiveRecord.call({ isNot: true, task }, broker, 'orders')
   expect(warned()).toContain('near the time limit')
+})
+
+it('not.toReceiveRecord warns of a shortened look only if a client has just been active', async () => {
+  const [broker, warned] = [await started({ topics }), warnings()]
+  const look = () => {
+    const task = { timeout: 31_000, result: { startTime: Date.now() - 28_000 } }
+    return matchers.toReceiveRecord.call({ isNot: true, task }, broker, 'invoices')
+  }
+  await look()
+  expect(warned()).toBe('')
+  await broker.produce('orders', ['gift'])
+  await look()
+  expect(warned()).toContain('near the time limit')
+})
+
+it('the time limit of a test is found without the task, as in Vitest 3', {
+  timeout: 41_000,
+}, () => {
+  expect(testTimeOf({}, expect.getState()).spareMs).toBeGreaterThan(20_000)
+})
+
+describe('after a slow hook', () => {
+  beforeEach(() => sleep(3_000))
+
+  it('a test has its whole time limit', { timeout: 5_000 }, ({ task }) => {
+    const { usedMs, spareMs } = testTimeOf({}, { task })
+    expect([usedMs! > 2_900, spareMs > 2_000]).toEqual([true, true])
+  })
 })
