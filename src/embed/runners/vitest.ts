@@ -28,18 +28,34 @@ type ClusterFixtures = { clusterOptions: StartClusterOptions; cluster: EmbeddedC
  * brokerOptions: { topics: ['orders'] } })`. If OTTLA_RECORDINGS names a folder, failed tests save
  * the requests and responses of their clients there.
  */
-export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
+export const test: TestAPI<Fixtures> = extending('brokerOptions')<Fixtures>({
   brokerOptions: {},
   broker: async ({ brokerOptions, task, signal, onTestFailed, onTestFinished }, use) =>
     lend(await startBroker(brokerOptions), { task, signal, onTestFailed, onTestFinished }, use),
 })
 
 /** Like `test`, with a `cluster`. Its options for `startCluster` are `clusterOptions`. */
-export const clusterTest: TestAPI<ClusterFixtures> = base.extend<ClusterFixtures>({
+export const clusterTest: TestAPI<ClusterFixtures> = extending('clusterOptions')<ClusterFixtures>({
   clusterOptions: {},
   cluster: async ({ clusterOptions, task, signal, onTestFailed, onTestFinished }, use) =>
     lend(await startCluster(clusterOptions), { task, signal, onTestFailed, onTestFinished }, use),
 })
+
+/**
+ * Returns `extend` for a test that has these fixtures. Vitest 3 gives a fixture the options that it was
+ * defined with, and ignores later ones. There, all are defined again, unless another one is replaced.
+ */
+function extending(options: string, defined: object = {}): typeof base.extend {
+  if (Reflect.has(base, 'override')) return base.extend.bind(base)
+  const extend = (more: object): unknown => {
+    if (Object.keys(more).some((name) => name !== options && name in defined)) {
+      return base.extend<object>(defined).extend<object>(more)
+    }
+    const all = { ...defined, ...more }
+    return Object.assign(base.extend<object>(all), { extend: extending(options, all) })
+  }
+  return extend as typeof base.extend
+}
 
 /** Vitest has the signal from 3.2 on. */
 type Context = Pick<TestContext, 'task' | 'onTestFailed' | 'onTestFinished'> & {
