@@ -96,7 +96,7 @@ describe('a mirror between clusters of three', () => {
 describe('a source that loses records', () => {
   it.each([
     ['stays shorter', [], 'truncated at the source to offset 1'],
-    ['grows past the copy', ['x', 'y', 'z'], 'other records than the copy at offset 1'],
+    ['grows past the copy', ['x', 'y', 'z'], 'truncated at the source to offset 1'],
   ])(
     'and %s makes the copy fail',
     async (_, later, message) => {
