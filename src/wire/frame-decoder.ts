@@ -133,6 +133,11 @@ export class FrameDecoder {
     return this.#source.subarray(this.#position, this.#position + LENGTH_BYTES)
   }
 
+  /** Makes the next frame take memory only as its bytes arrive. */
+  forgetSizes(): void {
+    this.#trustedBytes = 0
+  }
+
   /** Returns the buffer into which the socket must read next. */
   readTarget(): Buffer {
     const frame = this.#frame

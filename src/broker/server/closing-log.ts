@@ -22,6 +22,7 @@ export type CloseReason =
   | 'records are missing on disk'
   | 'failure that acks=0 cannot report'
   | 'requests may be lost'
+  | 'records with acks=0 may be lost'
   | 'not serving yet'
   | 'shutdown'
 

@@ -55,6 +55,8 @@ export class ConnectionReader implements ConnectionState {
   isFrameWaiting = false
   /** True while the next request waits: for `admit`, or for a raw SASL token to be checked. */
   isHeld = false
+  /** Such a producer is told of no loss, and sends nothing again. */
+  hasUsedAcksZero = false
   readonly arrival: ArrivalTime
   readonly #host: ReaderHost
   readonly #parts: ConnectionParts
@@ -106,12 +108,12 @@ export class ConnectionReader implements ConnectionState {
   /**
    * Reports whether the incomplete frame has missed its deadline. Waiting behind another incomplete
    * frame counts: such frames may hold all memory together, and without reading the broker cannot
-   * tell which of their clients are gone.
+   * tell which of their clients are gone. A producer with acks=0 would lose its records, and waits on.
    */
   checkIsTooSlow(lacksMemory: boolean, isLineMoving: boolean): boolean {
     const { nowMs, limits } = this.#host
     const deadline = this.#deadline
-    if (!this.isReading && (this.#reading === 'waits' || !isLineMoving)) {
+    if (!this.isReading && (this.#reading === 'waits' || !isLineMoving || this.hasUsedAcksZero)) {
       deadline.resume(nowMs)
       deadline.pause(nowMs)
       return false
@@ -124,6 +126,11 @@ export class ConnectionReader implements ConnectionState {
   /** True if the stream ends in an incomplete frame. */
   get isReceivingFrame(): boolean {
     return this.#parts.decoder.partialBytes > 0
+  }
+
+  /** True if records with acks=0 may have been sent that no request has taken yet. */
+  get mayHoldRecords(): boolean {
+    return this.hasUsedAcksZero && (!this.isReading || this.isReceivingFrame || this.isFrameWaiting)
   }
 
   /** When the incomplete frame began, or `Number.MAX_VALUE` without one. */

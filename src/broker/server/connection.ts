@@ -92,6 +92,7 @@ export class Connection implements SocketReceiver {
       return
     }
     this.#lastActiveAtMs = this.#host.nowMs
+    if (this.#dispatcher.isThrottled) this.#decoder.forgetSizes()
     this.#decoder.received(length)
     this.work()
     // With Nagle's algorithm, a client holds its next requests back until TCP acknowledges these.
@@ -116,8 +117,10 @@ export class Connection implements SocketReceiver {
       this.#host.closing(this, 'records are missing on disk', { problem: error.message })
     }
     const { reader } = this
-    if (error !== undefined && this.#state === 'ready') {
-      if (reader.isProducing || !reader.isReading) this.#logLoss(error.message)
+    if (this.#state === 'ready') {
+      const isCut = error !== undefined || reader.isReceivingFrame
+      const problem = error?.message ?? 'the last request is incomplete'
+      if (reader.hasUsedAcksZero ? isCut : error && !reader.isReading) this.#logLoss(problem)
     }
     if (this.#state !== 'ready' || !reader.isFrameWaiting) {
       this.#release()
@@ -176,7 +179,8 @@ export class Connection implements SocketReceiver {
    */
   finish(): void {
     if (this.#state !== 'ready') return
-    if (this.reader.isFrameWaiting || !this.reader.isReading) this.#logLoss('shutdown')
+    const { isFrameWaiting, isReading, mayHoldRecords } = this.reader
+    if (isFrameWaiting || !isReading || mayHoldRecords) this.#logLoss('shutdown')
     this.#finish(this.#isSocketClosed ? 'ended' : 'finishing')
   }
 
@@ -212,6 +216,7 @@ export class Connection implements SocketReceiver {
   close(reason: CloseReason, fields: object = {}): void {
     if (this.#state === 'closed') return
     this.#log(reason, fields)
+    if (this.isOpen && this.reader.mayHoldRecords) this.#logLoss(reason)
     this.#release()
     this.socket.destroy()
   }
@@ -222,7 +227,8 @@ export class Connection implements SocketReceiver {
 
   /** Logs that the connection ends with requests that have not started, or may be unread. */
   #logLoss(problem: string): void {
-    this.#log('requests may be lost', { problem })
+    const what = this.reader.hasUsedAcksZero ? 'records with acks=0' : 'requests'
+    this.#log(`${what} may be lost`, { problem })
   }
 
   /**
@@ -470,6 +476,7 @@ export class Connection implements SocketReceiver {
 
   /** Queues a response for sending, or closes the connection if the handler asked for that. */
   #deliver(outcome: Outcome): void {
+    if (outcome === NO_RESPONSE) this.reader.hasUsedAcksZero = true
     if (outcome === NO_RESPONSE || this.#isSocketClosed) return
     if (outcome === CLOSE_CONNECTION) {
       this.#closeBehindResponses('failure that acks=0 cannot report', {})

@@ -25,6 +25,7 @@ export interface ConnectionState {
   /** The bytes of that frame, and of all behind it. */
   readonly waitingBytes: number
   readonly hasRequestInProgress: boolean
+  readonly isReceivingFrame: boolean
   /** The length of the incomplete frame, or 0 if it has no buffer of its own. */
   readonly frameBytes: number
   /** True if the next bytes of the incomplete frame need no further memory. */
@@ -43,7 +44,8 @@ export function readingOf(
   memory: Pick<FrameMemory, 'isExhausted' | 'isOverdrawn'>,
 ): Reading {
   if (connection.phase !== 'open') return connection.phase === 'finishing' ? 'reads' : 'waits'
-  if (connection.isThrottled || connection.responsesPileUp) return 'waits'
+  const hasBytes = connection.isFrameWaiting || connection.isReceivingFrame
+  if ((connection.isThrottled && hasBytes) || connection.responsesPileUp) return 'waits'
   if (connection.isFrameWaiting) {
     if (connection.waitsBriefly || connection.waitingBytes >= MAX_WAITING_BYTES) return 'waits'
   }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { BrokerContext } from '../../../../src/broker/api/request-context.ts'
+import { NO_RESPONSE } from '../../../../src/broker/api/request-context.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { NODE_CLIENT_ID } from '../../../../src/broker/peer/peer.ts'
 import { Authorizer } from '../../../../src/security/acls/authorizer.ts'
@@ -131,13 +132,56 @@ test('clients that fall silent while they wait in line are closed together', asy
   expect(node.server.memory.isExhausted).toBe(false)
 })
 
-test('the requests of a throttled client take no memory', async () => {
+test('the requests of a throttled client take the memory of one read', async () => {
   const { memory, connect, pass, started } = await start()
   const client = connect(THROTTLED)
   for (let count = 0; count < 2; count++) await client.send(produce(1, 200 * KIB))
   await pass(1_000)
   expect(started(client)).toHaveLength(1)
-  expect(memory.usedBytes).toBe(0)
+  expect(memory.usedBytes).toBeLessThanOrEqual(128 * KIB)
+})
+
+test('a throttled client that leaves gives up its connection at once', async () => {
+  const { node, connect, pass } = await start()
+  const client = connect(THROTTLED)
+  await client.send(produce(1, 200 * KIB))
+  await pass(100)
+  client.socket.end()
+  await pass(100)
+  expect([node.server.connectionCount, node.log]).toEqual([0, []])
+})
+
+test('a producer with acks=0 is not closed for its wait behind slow uploads', async () => {
+  const { node, connect, connectMany, pass, started } = await start({ limitBytes: 64 * KIB })
+  const client = connect()
+  await client.send(produce(0, 10))
+  const frame = produce(1, MIB)(0, 'test')
+  const [slow] = connectMany(1)
+  for (let at = 0; at < frame.length; at += 20 * KIB) {
+    slow.socket.write([frame.subarray(at, at + 20 * KIB)])
+    await pass(1_000)
+    if (at === 100 * KIB) void client.send(produce(0, 200 * KIB))
+  }
+  expect(started(client)).toHaveLength(2)
+  expect(node.log).toEqual([])
+})
+
+test.each([
+  ['closes', (socket) => socket.end()],
+  ['falls silent', () => {}],
+])('the log warns if a producer with acks=0 %s within a request', async (_, leave) => {
+  const { node, connect, pass } = await start()
+  const clients = [1, 0].map((acks) => [connect(`acks-${acks}`), acks] as const)
+  for (const [client, acks] of clients) {
+    await client.send(produce(acks, 10))
+    client.socket.write([produce(acks, KIB)(1, 'test').subarray(0, 100)])
+    await pass(100)
+    leave(client.socket)
+  }
+  await pass(60_000)
+  expect(node.log.filter(({ fields }) => /lost/.test(fields.reason))).toMatchObject([
+    { level: 'warn', fields: { reason: 'records with acks=0 may be lost', clientId: 'acks-0' } },
+  ])
 })
 
 test('a connection whose quota pauses it for longer than the idle time is not closed', async () => {
@@ -153,14 +197,16 @@ test('a connection whose quota pauses it for longer than the idle time is not cl
   expect(node.log).toEqual([])
 })
 
-test('the log says that requests may be lost when the connection of a producer is reset', async () => {
-  const handle = () => ({ responses: [] })
+test('the log says that records may be lost when a connection with acks=0 is reset', async () => {
+  const handle = (_, { acks }) => (acks === 0 ? NO_RESPONSE : { responses: [] })
   const { connect, log } = await serve({ Produce: { versions: [3, 9], handle } })
-  const client = await connect()
-  client.send(produceFrame(1, 1, Buffer.alloc(1)))
-  await client.responses(1)
-  client.socket.resetAndDestroy()
+  for (const acks of [1, 0]) {
+    const client = await connect()
+    client.send(Buffer.concat([acks, 1].map((each) => produceFrame(1, each, Buffer.alloc(1)))))
+    await client.responses(1 + acks)
+    client.socket.resetAndDestroy()
+  }
   await expect
     .poll(() => log)
-    .toMatchObject([{ level: 'info', fields: { reason: 'requests may be lost' } }])
+    .toMatchObject([{ level: 'warn', fields: { reason: 'records with acks=0 may be lost' } }])
 })
