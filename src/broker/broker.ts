@@ -1,7 +1,8 @@
 import { assert } from '../base/assert.ts'
-import { CLUSTER_METADATA_FOLDER } from '../config/internal-topics.ts'
+import { CLUSTER_METADATA_FOLDER, OFFSETS_TOPIC } from '../config/internal-topics.ts'
 import type { LimitUse } from '../config/limit-use.ts'
 import type { ListenerConfig } from '../config/listeners.ts'
+import type { MemoryAccount } from '../config/memory-account.ts'
 import { isAlone, servedListeners } from '../config/node-roles.ts'
 import {
   type Clock,
@@ -26,6 +27,7 @@ import { refusedNodeUser, requireUsableListeners, saslOf } from './listener-secu
 import { writeMetaProperties } from './log/directories/meta-properties.ts'
 import { NoDirectoryLeft } from './log/directories/no-directory-left.ts'
 import { LogManager } from './log/log-manager.ts'
+import type { TopicImage } from './metadata/image.ts'
 import { limitUses } from './metrics/limit-uses.ts'
 import { makeNode, type OpenListeners, registration } from './node.ts'
 import type { BrokerOptions } from './options.ts'
@@ -40,6 +42,7 @@ import { openRemoteStorage } from './remote-storage.ts'
 import { addAuditing, servedApis } from './served-apis.ts'
 import type { RelayTarget } from './server/relay.ts'
 import { type OpenListener, Server } from './server/server.ts'
+import { takeoverFactor } from './takeover.ts'
 import { usersOnDisk } from './users-on-disk.ts'
 
 /** How long requests in flight may take to finish when the broker stops. */
@@ -136,7 +139,7 @@ export class Broker {
     const { logs, heapUse } = this.#parts
     // Several limits together can fill a small heap before any of them is near.
     const heap = heapUse === undefined ? [] : [{ key: '--max-old-space-size', ...heapUse() }]
-    const ofMemory = [...heap, ...this.context.config.memory.limits()]
+    const ofMemory = [...heap, ...this.context.config.memory.account.limits()]
     // The heap may be both measured and estimated, and the fuller of the two counts.
     ofMemory.sort((one, other) => one.used / one.max - other.used / other.max)
     const byKey = new Map(ofMemory.map((use) => [use.key, use]))
@@ -263,10 +266,7 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
   try {
     const open: OpenListeners = { ofController: [], ofClients: [] }
     const parts = makeBrokerContext(options, makeNode(options, logs, open, fail), logs)
-    const { memory } = options.config
-    const partitions = () => parts.metadata.current.replicaCounts.get(parts.brokerId) ?? 0
-    memory.meter('ottla.partitions.per.broker.max', partitions)
-    memory.meter('ottla.transactional.ids.max', () => parts.transactions.limit().used)
+    meterMemory(options.config.memory.account, parts)
     const firstPath = logs.directories[0]?.path ?? ''
     await openRemoteStorage(options, parts, firstPath)
     const { ofController, ofClients } = servedListeners(options.config)
@@ -371,6 +371,21 @@ interface Served {
   readonly listeners: readonly ListenerConfig[]
   readonly onDisk: UsersOnDisk | undefined
   readonly keySets: Map<string, KeySet>
+}
+
+function meterMemory(
+  account: MemoryAccount,
+  { metadata, brokerId, transactions }: ReturnType<typeof makeBrokerContext>,
+): void {
+  const partitions = () => metadata.current.replicaCounts.get(brokerId) ?? 0
+  account.meter('ottla.partitions.per.broker.max', partitions)
+  account.meter('ottla.transactional.ids.max', () => transactions.limit().used)
+  let known: { readonly topic: TopicImage | undefined; readonly factor: number } | undefined
+  account.takeoverFactor = () => {
+    const topic = metadata.current.topicsByName.get(OFFSETS_TOPIC)
+    if (!known || known.topic !== topic) known = { topic, factor: takeoverFactor(topic, brokerId) }
+    return known.factor
+  }
 }
 
 function makeServer(

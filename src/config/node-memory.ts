@@ -1,30 +1,27 @@
 import { once } from '../base/once.ts'
 import type { CheckedConfig } from './consistency.ts'
-import { MIB } from './keys/row.ts'
+import { GIB, MIB } from './keys/row.ts'
 import { brokerKeyRows, isBrokerKey } from './keys.ts'
+import { accountBytesOf, MemoryAccount, UNIT_BYTES } from './memory-account.ts'
 import {
-  type Accumulating,
   AMPLE_BYTES,
   type Budgets,
+  type BufferKey,
   budgetsOf,
-  type Duties,
+  IDLE_BYTES,
   MEMORY_KEY,
-  PARTS_OF_SHARED,
-  UNIT_BYTES,
+  STORE_KEY,
   UNREAD_PER_FETCH_BYTE,
 } from './memory-budgets.ts'
 
 const SHARE_OF_MACHINE = 0.75
 const MIN_DEFAULT_BYTES = 128 * MIB
-/** What a broker has in its heap before anything accumulates. */
-const IDLE_HEAP_BYTES = 24 * MIB
-/** The shares of the heap from which `PARTS_OF_SHARED` are refused, and from which all is. */
-const [HEAP_FOR_SHARED, HEAP_FOR_ALL] = [0.8, 0.9]
 const PARTITIONS = 'ottla.partitions.per.broker.max'
-const STORE = 'ottla.storage.memory.max.bytes'
+const STORE_PERCENT = 'ottla.storage.memory.max.percent'
 
 /** Where a node runs. */
-export interface Machine extends Omit<Duties, 'storeShare'> {
+export interface Machine {
+  readonly hasServices: boolean
   readonly totalBytes: number
   readonly containerBytes: number | undefined
   /** The nodes that one command has started on it. */
@@ -39,17 +36,13 @@ export interface MemoryBound {
 
 export const mebibytes = (bytes: number): string => `${Math.round(bytes / MIB)} MiB`
 
-/**
- * The memory of a node: its bound, the budgets that follow, and the use of those that several
- * modules share. Use is estimated from counts, so a deletion makes room at once.
- */
+/** The memory of a node: its bound, the budgets of its buffers, and its account. */
 export class NodeMemory {
   readonly machine: Machine | undefined
   readonly #config: CheckedConfig
   /** The bound that is set, if one is. */
   readonly #setBytes: number | undefined
   readonly #heapBytes: () => number
-  readonly #meters = new Map<Accumulating | typeof STORE, () => number>()
   /** The replicas that other brokers have room for, by their last heartbeats. */
   readonly #partitionsOfOthers = new Map<number, number>()
 
@@ -57,7 +50,7 @@ export class NodeMemory {
     this.#config = config
     this.#setBytes = setBytes
     this.machine = machine
-    this.#heapBytes = once(() => (heap?.() ?? Infinity) - IDLE_HEAP_BYTES)
+    this.#heapBytes = () => heap?.() ?? Infinity
   }
 
   /** Undefined if no key is set and the machine is unknown, as in the simulation. */
@@ -75,17 +68,43 @@ export class NodeMemory {
     }
   }
 
-  readonly #budgets = once(() => this.#budgetsOf(this.bound?.bytes ?? Infinity))
+  readonly #budgets = once(() => {
+    const boundBytes = this.bound?.bytes ?? Infinity
+    const isInMemory = this.#config.get('ottla.storage') === 'memory'
+    const storeBytes = isInMemory ? this.#storeBytesIn(boundBytes) : undefined
+    return budgetsOf(boundBytes, { hasServices: this.machine?.hasServices ?? false, storeBytes })
+  })
 
   get budgets(): Budgets {
     return this.#budgets()
   }
 
-  #budgetsOf(boundBytes: number): Budgets {
-    const { hasServices = false, isInCluster = false } = this.machine ?? {}
-    const isInMemory = this.#config.get('ottla.storage') === 'memory'
-    const storeShare = isInMemory ? this.#config.get('ottla.storage.memory.max.percent') / 100 : 0
-    return budgetsOf(boundBytes, { hasServices, isInCluster, storeShare })
+  /** Ample memory gives the logs half of itself, which is 1 GiB or more. */
+  #storeBytesIn(boundBytes: number): number {
+    const bytes = (boundBytes * this.#config.get(STORE_PERCENT)) / 100
+    // Without a container or a key, other programs share the machine.
+    const isOwn = this.#setBytes !== undefined || this.machine?.containerBytes !== undefined
+    if (!isOwn) return bytes / SHARE_OF_MACHINE
+    return this.#config.isSet(STORE_PERCENT) ? bytes : Math.min(accountBytesOf(boundBytes), GIB)
+  }
+
+  readonly #account = once(
+    () =>
+      new MemoryAccount({
+        boundBytes: this.bound?.bytes ?? Infinity,
+        heapBytes: this.#heapBytes,
+        buffersBytes: this.budgets.buffersBytes,
+        isSet: (kind) => this.#isSet(kind),
+      }),
+  )
+
+  get account(): MemoryAccount {
+    return this.#account()
+  }
+
+  #isSet(key: string): boolean {
+    if (key === STORE_KEY && this.#config.isSet(STORE_PERCENT)) return true
+    return isBrokerKey(key) && this.#config.isSet(key)
   }
 
   /** Returns the default that the bound gives a key, if that is lower than `otherwise`. */
@@ -97,10 +116,14 @@ export class NodeMemory {
     return Math.max(value, brokerKeyRows.get(key)?.min ?? 0)
   }
 
-  /** Reports whether the bound, and not a user, has made the key lower than its row says. */
-  hasLowered(key: Accumulating): boolean {
-    const isLower = this.defaultOf(key, brokerKeyRows.get(key)?.default) !== undefined
-    return isLower && isBrokerKey(key) && !this.#config.isSet(key)
+  /** Returns the share of its key that a buffer may use now. It shrinks as the account fills. */
+  shareOf(key: BufferKey): number {
+    const share = this.account.shareOfBuffers
+    return share === 1 || this.#config.isSet(key) ? 1 : share
+  }
+
+  bufferBytes(key: BufferKey): number {
+    return Math.floor(this.shareOf(key) * this.#config.get(key))
   }
 
   /** The limit on the responses that clients have not read, which include those to fetches. */
@@ -112,117 +135,35 @@ export class NodeMemory {
     )
   }
 
-  /** Returns how much more memory than its budget each key takes that is set. */
-  #surpluses(): [key: string, bytes: number][] {
-    return [...this.budgets.keys].flatMap(([key, { value, unitBytes }]): [string, number][] => {
-      if (!isBrokerKey(key) || key === 'max.connections' || !this.#config.isSet(key)) return []
-      const set = Number(this.#config.get(key))
-      if (value === Infinity) return [[key, set * unitBytes]]
-      return [[key, ((set < 0 ? Infinity : set) - value) * unitBytes]]
-    })
-  }
-
-  /** Returns a warning if the budgets, with the keys that are set, do not fit the bound. */
+  /** Returns a warning if the keys that are set do not fit the bound. */
   whyUnfit(): string | undefined {
     const { bound } = this
-    const surpluses = this.#surpluses()
-    const overBytes = surpluses.reduce((sum, [, bytes]) => sum + bytes, -this.budgets.spareBytes)
-    if (bound === undefined || overBytes <= 0) return undefined
-    const keys = surpluses.flatMap(([key, bytes]) => (bytes > 0 ? key : [])).join(', ')
-    const need = overBytes === Infinity ? 'any amount' : mebibytes(bound.bytes + overBytes)
+    const units = new Map<string, number>(Object.entries(UNIT_BYTES))
+    units.delete('max.connections')
+    for (const [key, { unitBytes }] of this.budgets.keys) units.set(key, unitBytes)
+    const sizes = [...units].flatMap(([key, unitBytes]) => {
+      if (!isBrokerKey(key) || !this.#config.isSet(key)) return []
+      const set = Number(this.#config.get(key))
+      return { key, bytes: set < 0 ? Infinity : set * unitBytes }
+    })
+    const neededBytes = sizes.reduce((sum, { bytes }) => sum + bytes, IDLE_BYTES)
+    if (bound === undefined || neededBytes <= bound.bytes) return undefined
+    const keys = sizes.map(({ key }) => key).join(', ')
+    const need = neededBytes === Infinity ? 'any amount' : mebibytes(neededBytes)
     const remedy = keys === '' ? 'give it more memory' : `lower ${keys}, or give it more memory`
     return `under load the node may need ${need}, but ${MEMORY_KEY} is ${mebibytes(bound.bytes)}: ${remedy}`
   }
 
-  /** Names the function that counts one kind of what accumulates. */
-  meter(key: Accumulating | typeof STORE, count: () => number): void {
-    this.#meters.set(key, count)
-  }
-
-  #bytesOf(isCounted: (key: Accumulating) => boolean): number {
-    let bytes = 0
-    for (const [key, count] of this.#meters) {
-      if (key !== STORE && isCounted(key)) bytes += count() * UNIT_BYTES[key]
-    }
-    return bytes
-  }
-
-  get #sharedBytes(): number {
-    return this.#bytesOf((key) => PARTS_OF_SHARED.has(key))
-  }
-
-  #heapRoomBytes(share: number): number {
-    return share * this.#heapBytes() - this.#bytesOf(() => true)
-  }
-
-  /** What is left of the budget that partitions, groups, offsets and `--memory` share. */
-  get sharedRoomBytes(): number {
-    if (this.budgets.sharedBytes === Infinity) return Infinity
-    let bytes = this.budgets.sharedBytes - this.#sharedBytes - (this.#meters.get(STORE)?.() ?? 0)
-    const sharing: readonly string[] = [STORE, ...PARTS_OF_SHARED.keys()]
-    for (const [key, surplus] of this.#surpluses()) {
-      if (sharing.includes(key)) bytes += Math.max(0, surplus)
-    }
-    return bytes
-  }
-
-  /** What is left for new partitions, groups and their offsets. */
-  get roomBytes(): number {
-    return Math.min(this.#boundRoomBytes, this.#heapRoomBytes(HEAP_FOR_SHARED))
-  }
-
-  /** Leaves a part of the logs in memory free, so that partitions are refused before records. */
-  get #boundRoomBytes(): number {
-    const storeBytes = this.budgets.keys.get(STORE)?.value ?? Infinity
-    return this.sharedRoomBytes - (storeBytes === Infinity ? 0 : storeBytes / 5)
-  }
-
-  /** True if there is no room even for what working clients add: members, offsets and ids. */
-  get isHeapFull(): boolean {
-    return this.#heapRoomBytes(HEAP_FOR_ALL) <= 0
-  }
-
-  /** The key that ends a lack of `roomBytes` if it is raised. */
-  get limitingKey(): string {
-    const isHeap = this.#heapRoomBytes(HEAP_FOR_SHARED) < this.#boundRoomBytes
-    return isHeap ? '--max-old-space-size' : MEMORY_KEY
-  }
-
-  /** Returns the use of the bound, or of the heap if that is fuller, by what accumulates. */
-  limits(): { key: string; used: number; max: number }[] {
-    const used = Math.round(this.#sharedBytes)
-    const max = Math.max(1, Math.round(used + this.roomBytes))
-    return max === Infinity ? [] : [{ key: this.limitingKey, used, max }]
-  }
-
   /** Returns a warning if the node holds more than its bound allows, as after that was lowered. */
   whyOverfull(): string | undefined {
-    const { bound } = this
-    // Requests that are admitted at the same time may exceed a limit a little.
-    if (bound === undefined || this.#holdsAll(this.budgets, 1.15)) return undefined
-    let bytes = Math.ceil(bound.bytes / (32 * MIB)) * 32 * MIB
-    while (bytes < AMPLE_BYTES && !this.#holdsAll(this.#budgetsOf(bytes), 0.8)) bytes += 32 * MIB
-    return `the node holds more than ${MEMORY_KEY} allows, and takes no more of it: it has ${mebibytes(bound.bytes)}, and needs ${mebibytes(bytes)}`
-  }
-
-  /** Reports whether all that has accumulated takes at most this share of its budgets. */
-  #holdsAll({ keys, sharedBytes }: Budgets, share: number): boolean {
-    let bytes = 0
-    for (const [key, count] of this.#meters) {
-      if (key === STORE || (isBrokerKey(key) && this.#config.isSet(key))) continue
-      if (count() > share * (keys.get(key)?.value ?? Infinity)) return false
-      if (PARTS_OF_SHARED.has(key)) bytes += count() * UNIT_BYTES[key]
-    }
-    return bytes <= share * sharedBytes
+    const [{ bound }, { neededBytes }] = [this, this.account]
+    if (bound === undefined || neededBytes === undefined) return undefined
+    return `the node holds more than ${MEMORY_KEY} allows, and takes no more of it: it has ${mebibytes(bound.bytes)}, and needs ${mebibytes(neededBytes)}`
   }
 
   /** The most replicas that the memory of this node holds, or undefined without a limit. */
   get maxPartitions(): number | undefined {
-    const count = this.#meters.get(PARTITIONS)?.() ?? 0
-    const max = Math.min(
-      count + Math.floor(this.roomBytes / UNIT_BYTES[PARTITIONS]),
-      this.hasLowered(PARTITIONS) ? this.#config.get(PARTITIONS) : Infinity,
-    )
+    const max = this.account.countOf(PARTITIONS) + Math.floor(this.account.roomFor(PARTITIONS))
     return max === Infinity ? undefined : Math.max(1, max)
   }
 
@@ -239,5 +180,5 @@ export class NodeMemory {
 
 /** The keys whose defaults follow the bound. */
 const FOLLOWING_KEYS: ReadonlySet<string> = new Set(
-  budgetsOf(AMPLE_BYTES, { hasServices: true, isInCluster: true, storeShare: 1 }).keys.keys(),
+  budgetsOf(AMPLE_BYTES, { hasServices: true, storeBytes: 0 }).keys.keys(),
 )

@@ -1,18 +1,21 @@
+import { bigBuffers } from '../base/big-buffers.ts'
+import { reserveBytesOf } from '../broker/log/writing/space-reserve.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
-import { MEMORY_KEY } from '../config/memory-budgets.ts'
-import { isAlone } from '../config/node-roles.ts'
+import { MEMORY_KEY, STORE_KEY } from '../config/memory-budgets.ts'
+import type { NodeMemory } from '../config/node-memory.ts'
 import type { Disk } from '../env/env.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
 import { oldSpaceLimit } from '../env/node/heap-use.ts'
+import { keepMemoryWithin } from '../env/node/memory-watch.ts'
 import { machineMemory, usableMemoryBytes } from '../env/node/usable-memory.ts'
 import { hostedServices } from './services.ts'
 
 /** Returns the configuration of a node that shares this machine with `nodeCount` - 1 others. */
 export function configOnMachine(settings: readonly Setting[], nodeCount = 1): BrokerConfig {
   const config = new BrokerConfig(settings)
-  const duties = { hasServices: hostedServices(config).length > 0, isInCluster: !isAlone(config) }
-  return config.fitTo({ nodeCount, ...duties, ...machineMemory() }, oldSpaceLimit)
+  const hasServices = hostedServices(config).length > 0
+  return config.fitTo({ nodeCount, hasServices, ...machineMemory() }, oldSpaceLimit)
 }
 
 /**
@@ -27,8 +30,22 @@ export function limitMemory(disk: Disk, config: BrokerConfig): void {
   const boundBytes = config.isSet(MEMORY_KEY) ? config.get(MEMORY_KEY)! : Infinity
   const usableBytes = Math.min(usableMemoryBytes() / nodeCount, boundBytes)
   disk.capacityBytes =
-    config.get('ottla.storage.memory.max.bytes') ??
-    Math.floor((usableBytes * config.get(percentKey)) / 100)
-  disk.roomBytes = () => memory.sharedRoomBytes
-  memory.meter('ottla.storage.memory.max.bytes', () => disk.usedBytes)
+    config.get(STORE_KEY) ?? Math.floor((usableBytes * config.get(percentKey)) / 100)
+  // The logs refuse producers at their reserve, and the account keeps one already.
+  disk.roomBytes = () =>
+    memory.account.roomFor(STORE_KEY) + reserveBytesOf(config, disk.capacityBytes)
+  memory.account.meter(STORE_KEY, () => disk.usedBytes)
+}
+
+/** Keeps this process within the bounds of its nodes. Only a command may call this, and no library. */
+export function watchMemory({ bound, budgets, account }: NodeMemory, nodeCount: number): void {
+  if (bound === undefined || budgets.poolBytes === Infinity) return
+  bigBuffers.maxFreeBytes = budgets.poolBytes
+  keepMemoryWithin({
+    boundBytes: () => nodeCount * (bound.bytes - account.countOf('services')),
+    measured(heldBytes, heapBytes, isCollected) {
+      bigBuffers.maxFreeBytes = budgets.poolBytes * account.shareOfBuffers
+      return nodeCount === 1 && account.correct({ heldBytes, heapBytes, isCollected })
+    },
+  })
 }

@@ -73,7 +73,7 @@ export class Fetchers implements FetcherOwner {
   }
 
   maxBytes(): number {
-    const allBytes = this.#cluster.host.config.get('ottla.mirror.fetch.max.bytes')
+    const allBytes = this.#cluster.host.config.memory.bufferBytes('ottla.mirror.fetch.max.bytes')
     return Math.min(MAX_RESPONSE_BYTES, Math.ceil(allBytes / this.#all.size))
   }
 

@@ -5,7 +5,8 @@
  * resume on `released`.
  */
 export class FrameMemory {
-  readonly limitBytes: number
+  /** A new limit takes effect with the next charge or release. */
+  limitBytes: number
   readonly #exhausted: () => void
   readonly #released: () => void
   #usedBytes = 0

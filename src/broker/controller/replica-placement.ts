@@ -3,7 +3,6 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { groupBy } from '../../base/group-by.ts'
 import { lacksRack } from '../../base/racks.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { replicationKeys } from '../../config/keys/replication.ts'
 import type { BrokerImage, ClusterImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { isInService, preferRoom } from './partition-records.ts'
@@ -274,10 +273,7 @@ export function checkRoom(
   isInternal = false,
 ): void {
   const key = 'ottla.partitions.per.broker.max'
-  // The memory of the controller says nothing about that of a broker.
-  const maxPerBroker = config.memory.hasLowered(key)
-    ? replicationKeys[key].default
-    : config.get(key)
+  const maxPerBroker = config.get(key)
   const added = new Map(placed)
   for (const brokerId of assignments.flat()) {
     const count = (added.get(brokerId) ?? 0) + 1

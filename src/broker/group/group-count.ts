@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type LimitUse, limitUse } from '../../config/limit-use.ts'
+import type { MemoryAccount } from '../../config/memory-account.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 
 /**
@@ -19,8 +20,9 @@ const HOST_FACTOR = 7
 const REMEDY =
   'delete unused groups (ottla group delete) or topics, lower offsets.retention.minutes, or give the node more memory (ottla.memory.bytes)'
 
-/** The share by which groups that have offsets may exceed a limit that follows from the memory. */
-const HEADROOM = 1 / 8
+const GROUPS = 'ottla.groups.max'
+const MEMBERS = 'ottla.group.memory.max.bytes'
+const OFFSETS = 'ottla.offsets.memory.max.bytes'
 
 /** An amount in total and per client host. What was loaded from the log counts only in total. */
 class HostAmounts {
@@ -55,15 +57,17 @@ export class GroupCount {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #config: BrokerConfig
+  readonly #account: MemoryAccount
   readonly #toldAtMs = new Map<string, number>()
 
   constructor(clock: Clock, logger: Logger, config: BrokerConfig) {
     this.#clock = clock
     this.#logger = logger
     this.#config = config
-    config.memory.meter('ottla.groups.max', () => this.#groups.total)
-    config.memory.meter('ottla.group.memory.max.bytes', () => this.#kept.total)
-    config.memory.meter('ottla.offsets.memory.max.bytes', () => this.#offsets.total)
+    this.#account = config.memory.account
+    this.#account.meter(GROUPS, () => this.#groups.total)
+    this.#account.meter(MEMBERS, () => this.#kept.total)
+    this.#account.meter(OFFSETS, () => this.#offsets.total)
   }
 
   limits(): LimitUse[] {
@@ -78,13 +82,12 @@ export class GroupCount {
 
   /** Throws if clients on that host may not create another group. */
   requireRoom(clientHost: string): void {
-    const { memory } = this.#config
-    if (memory.roomBytes <= 0) {
-      const reason = `partitions, groups and offsets fill ${memory.limitingKey}`
+    if (this.#account.roomFor(GROUPS, this.#groups.of(clientHost)) < 1) {
+      const reason = `${this.#account.limitingKey(GROUPS)} is used up`
       this.#tell(`new groups are refused: ${reason}`, { clientHost })
       throw new KafkaError(
         ErrorCode.GROUP_MAX_SIZE_REACHED,
-        `The ${reason}. To free it, ${REMEDY}.`,
+        `The broker's ${reason}. To free it, ${REMEDY}.`,
       )
     }
     const max = this.#config.get('ottla.groups.max')
@@ -116,8 +119,9 @@ export class GroupCount {
    */
   hasRoomFor(clientHost: string, growthBytes: number, isMember: boolean): boolean {
     if (growthBytes <= 0) return true
-    if (!isMember && this.#config.memory.isHeapFull) {
-      this.#tell('members are refused: the heap (--max-old-space-size) is full', { clientHost })
+    if (this.#account.roomFor(MEMBERS, isMember ? 0 : this.#kept.of(clientHost)) < growthBytes) {
+      const key = this.#account.limitingKey(MEMBERS)
+      this.#tell(`members are refused: ${key} is used up`, { clientHost })
       return false
     }
     const leftBytes =
@@ -135,7 +139,7 @@ export class GroupCount {
     if (this.hasRoomFor(clientHost, growthBytes, isMember)) return
     throw new KafkaError(
       ErrorCode.GROUP_MAX_SIZE_REACHED,
-      `Members on ${clientHost} keep as much as this broker's ottla.group.memory.max.bytes allows them.`,
+      `Members on ${clientHost} keep as much as this broker's memory and ottla.group.memory.max.bytes allow them.`,
     )
   }
 
@@ -146,17 +150,17 @@ export class GroupCount {
 
   /** Returns how many bytes a group of that host may add to its offsets, if it has some or not. */
   roomForOffsets(clientHost: string, hasOffsets: boolean): number {
-    const key = 'ottla.offsets.memory.max.bytes'
-    const { memory } = this.#config
-    if (memory.isHeapFull) return 0
-    const share = hasOffsets && memory.hasLowered(key) ? 1 + HEADROOM : 1
-    const leftBytes = share * this.#config.get(key) - this.#offsets.total
-    return (HOST_FACTOR * leftBytes - this.#offsets.of(clientHost)) / (HOST_FACTOR + 1)
+    const held = this.#offsets.of(clientHost)
+    const leftBytes = this.#config.get(OFFSETS) - this.#offsets.total
+    const inMemory = this.#account.roomFor(OFFSETS, hasOffsets ? 0 : held)
+    return Math.min(inMemory, (HOST_FACTOR * leftBytes - held) / (HOST_FACTOR + 1))
   }
 
   offsetsRefused(clientHost: string): void {
-    const { isHeapFull } = this.#config.memory
-    const key = isHeapFull ? '--max-old-space-size' : 'ottla.offsets.memory.max.bytes'
+    const held = this.#offsets.of(clientHost)
+    const inKey = this.#config.get(OFFSETS) - this.#offsets.total - held / HOST_FACTOR
+    const isMemory = this.#account.roomFor(OFFSETS, held) < inKey
+    const key = isMemory ? this.#account.limitingKey(OFFSETS) : OFFSETS
     this.#tell(`offsets of further partitions are refused: ${key} is used up`, { clientHost })
   }
 

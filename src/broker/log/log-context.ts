@@ -54,8 +54,8 @@ export interface ContextLimits {
   readonly validatesCompressed?: boolean
   readonly keepsStoreTimes?: boolean
   readonly maxProducerIdsPerLog?: number
-  readonly maxProducerIds?: number | undefined
-  readonly memoryForProducerIds?: () => number
+  readonly maxProducerIds?: number
+  readonly roomForProducerIds?: (held: number) => number
   readonly maxProducedBytes?: number
   readonly onChecked?: (sizeBytes: number) => void
 }
@@ -69,7 +69,9 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
     env,
     openFiles: new OpenFiles(env, {
       count: limits.maxOpenFiles,
-      indexBytes: limits.maxIndexBytes ?? DEFAULT_MAX_INDEX_BYTES,
+      get indexBytes() {
+        return limits.maxIndexBytes ?? DEFAULT_MAX_INDEX_BYTES
+      },
     }),
     folderSyncs: new FolderSyncs(env.disk),
     blocks: new BlockPool(),
@@ -84,10 +86,10 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
     producerIds: new ProducerIds(
       limits.maxProducerIdsPerLog ?? DEFAULT_MAX_PRODUCER_IDS_PER_LOG,
       limits.maxProducerIds ?? DEFAULT_MAX_PRODUCER_IDS,
-      limits.memoryForProducerIds && {
+      limits.roomForProducerIds && {
         clock: env.clock,
         logger: env.logger,
-        max: limits.memoryForProducerIds,
+        roomFor: limits.roomForProducerIds,
       },
     ),
     retentionReport: new RetentionReport(env),

@@ -54,14 +54,15 @@ export class LogManager {
     const { config, env } = options
     this.#loader = new LogLoader(options, directories)
     const { memory } = config
-    const maxIds = config.get('ottla.producer.ids.max')
-    const isLowered = memory.hasLowered('ottla.producer.ids.max')
+    const ids = 'ottla.producer.ids.max'
     this.#context = makeContext(env, {
       maxOpenFiles: config.get('ottla.log.open.files.max') ?? undefined,
-      maxIndexBytes: config.get('ottla.log.index.cache.bytes'),
+      get maxIndexBytes() {
+        return memory.bufferBytes('ottla.log.index.cache.bytes')
+      },
       maxProducerIdsPerLog: config.get('ottla.producer.ids.per.partition.max'),
-      maxProducerIds: isLowered ? undefined : maxIds,
-      memoryForProducerIds: () => (memory.isHeapFull ? 0 : isLowered ? maxIds : Infinity),
+      maxProducerIds: config.get(ids),
+      roomForProducerIds: (held) => memory.account.roomFor(ids, held),
       maxProducedBytes: config.isSet('ottla.decompression.max.bytes')
         ? Infinity
         : memory.budgets.decompressedBytes,
@@ -73,7 +74,12 @@ export class LogManager {
         maxRatio: config.get('ottla.decompression.max.ratio'),
       },
     })
-    memory.meter('ottla.producer.ids.max', () => this.producerIds.count)
+    const { producerIds } = this
+    memory.account.meter(
+      ids,
+      () => producerIds.count,
+      () => producerIds.dropIdle(),
+    )
     this.moves = new LogMoves({
       context: this.#context,
       config,

@@ -35,7 +35,7 @@ function ofLogs({ config }: BrokerContext, logs: LogManager): LimitUse[] {
   }
   return [
     limitUse(config, 'ottla.partitions.per.broker.max', partitions),
-    limitUse(config, 'ottla.producer.ids.max', producers, logs.producerIds.evictableCount),
+    limitUse(config, 'ottla.producer.ids.max', producers, producers),
     limitUse(config, 'ottla.producer.ids.per.partition.max', mostProducers, mostProducers),
     ...(keys === undefined ? [] : [keys]),
   ]

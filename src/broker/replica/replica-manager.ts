@@ -256,7 +256,7 @@ export class ReplicaManager {
    */
   whenDisksKeepUp(): Promise<void> | undefined {
     const { clock, config, logs } = this.#options
-    const keepUp = logs.unwrittenBytes <= config.get('ottla.log.unwritten.max.bytes')
+    const keepUp = logs.unwrittenBytes <= config.memory.bufferBytes('ottla.log.unwritten.max.bytes')
     // A log that is moving to another directory pauses briefly. Waiting is better than refusing its
     // producers.
     if (keepUp && !logs.moves.isPausing(MAX_PAUSE_MS)) return undefined

@@ -16,6 +16,7 @@ export type CloseReason =
   | 'idle'
   | 'too many connections'
   | 'too many connections from one address'
+  | 'no room in ottla.memory.bytes'
   | 'too many new connections'
   | 'too many new connections from one address'
   | 'handler failed'

@@ -1,4 +1,5 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { usesTls } from '../../config/listeners.ts'
 import type { Clock, Socket, Timer } from '../../env/env.ts'
 import type { ConnectionRates } from '../quota/connection-rates.ts'
 import type { CloseReason } from './closing-log.ts'
@@ -9,12 +10,15 @@ import {
 } from './server-limits.ts'
 import type { ListenerOptions } from './server-options.ts'
 
+const KEY = 'max.connections'
+/** The memory of an idle connection, with the kernel's part. */
+const [PLAIN_BYTES, TLS_BYTES] = [8 * 1024, 60 * 1024]
+
 export interface ConnectionQuotasOptions {
   readonly clock: Clock
   readonly config: BrokerConfig
   readonly rates: ConnectionRates | undefined
-  /** True if other nodes connect through a listener of their own. */
-  readonly hasInternalListener: boolean
+  readonly listeners: readonly ListenerOptions[]
   readonly limits: () => ServerLimits
   readonly refused: (reason: CloseReason, remoteAddress: string) => void
 }
@@ -32,6 +36,11 @@ export class ConnectionQuotas {
 
   constructor(options: ConnectionQuotasOptions) {
     this.#options = options
+    const { config, listeners } = options
+    const bytesOfAll = () =>
+      listeners.reduce((sum, it) => sum + (this.#byListener.get(it.name) ?? 0) * bytesOf(it), 0)
+    // The server of the controller has only a few connections, and must not replace this meter.
+    if (listeners.some(({ internal }) => !internal)) config.memory.account.meter(KEY, bytesOfAll)
   }
 
   /** Calls `serve` once the connection may be served, and never if it is refused. */
@@ -92,18 +101,27 @@ export class ConnectionQuotas {
     socket.destroy()
   }
 
-  #refusal({ name, internal }: ListenerOptions, address: string): CloseReason | undefined {
-    const { config, hasInternalListener } = this.#options
+  #refusal(listener: ListenerOptions, address: string): CloseReason | undefined {
+    const { name, internal } = listener
+    const { config, listeners } = this.#options
+    const hasInternalListener = listeners.some((it) => it.internal)
     const { maxConnections, maxConnectionsPerAddress, addressOverrides } = this.#options.limits()
     const reserved = internal || !hasInternalListener ? 0 : RESERVED_CONNECTIONS
     if (this.#connections >= maxConnections - reserved) return 'too many connections'
-    const ofListener = config.getFor(name, 'max.connections')
+    const ofListener = config.getFor(name, KEY)
     if ((this.#byListener.get(name) ?? 0) >= ofListener) return 'too many connections'
     if (internal) return undefined
     const maxOfAddress = addressOverrides.get(address) ?? maxConnectionsPerAddress
-    if ((this.#byAddress.get(address) ?? 0) < maxOfAddress) return undefined
-    return 'too many connections from one address'
+    const ofAddress = this.#byAddress.get(address) ?? 0
+    if (ofAddress >= maxOfAddress) return 'too many connections from one address'
+    const bytes = bytesOf(listener)
+    if (config.memory.account.roomFor(KEY, ofAddress * bytes) >= bytes) return undefined
+    return 'no room in ottla.memory.bytes'
   }
+}
+
+function bytesOf({ securityProtocol }: ListenerOptions): number {
+  return usesTls(securityProtocol) ? TLS_BYTES : PLAIN_BYTES
 }
 
 function count(counts: Map<string, number>, name: string, change: 1 | -1): void {

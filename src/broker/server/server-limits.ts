@@ -73,6 +73,12 @@ export function serverLimits(config: BrokerConfig, openFiles: number | undefined
   }
 }
 
+/** Returns the limit on the memory for requests that holds now. */
+export function requestMemoryBytes({ memory }: BrokerConfig): number {
+  const bytes = memory.bufferBytes('queued.max.request.bytes')
+  return bytes < 0 ? Number.MAX_VALUE : bytes
+}
+
 /**
  * Returns the interval at which the deadlines of connections are checked. It is short enough for
  * all deadlines, and long enough to cost nothing with 10,000 connections.

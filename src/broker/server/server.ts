@@ -38,6 +38,7 @@ import { Relay, type RelayTarget } from './relay.ts'
 import { SaslListeners } from './sasl-listeners.ts'
 import {
   MAX_UNREAD_BYTES,
+  requestMemoryBytes,
   type ServerLimits,
   STALLED_MS,
   serverLimits,
@@ -132,18 +133,15 @@ export class Server implements ConnectionHost<Connection> {
     })
     const { config, logger, saslOf } = options
     this.#sasl = saslOf && new SaslListeners({ config, logger, saslOf })
-    const queuedBytes = options.config.get('queued.max.request.bytes')
-    this.readThrottle = new ReadThrottle(
-      queuedBytes < 0 ? Number.MAX_VALUE : queuedBytes,
-      this.#connections,
-      (run) => this.clock.endOfTick(run),
+    this.readThrottle = new ReadThrottle(requestMemoryBytes(config), this.#connections, (run) =>
+      this.clock.endOfTick(run),
     )
     this.memory = this.readThrottle.memory
     this.#connectionQuotas = new ConnectionQuotas({
       clock: this.clock,
       config: options.config,
       rates: options.connectionRates,
-      hasInternalListener: options.listeners.some(({ internal }) => internal),
+      listeners: options.listeners,
       limits: () => this.limits,
       refused: (reason, remoteAddress) => {
         this.#closingLog.record(reason, { remoteAddress, connections: this.#connections.size })
@@ -507,6 +505,7 @@ export class Server implements ConnectionHost<Connection> {
     this.#sweeper = this.clock.after(coalescedMs(this.clock, sweepIntervalMs(this.limits)), () => {
       this.nowMs = this.clock.monotonicMs()
       this.limits = serverLimits(this.#options.config, this.#options.openFiles)
+      this.memory.limitBytes = requestMemoryBytes(this.#options.config)
       const { staysExhausted, firstInLine } = this.readThrottle
       const isLineMoving = firstInLine !== undefined
       for (const connection of this.#connections) connection.sweep(staysExhausted, isLineMoving)

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode, KafkaError } from '#protocol'
-import type { NodeMemory } from '../../config/node-memory.ts'
+import type { MemoryAccount } from '../../config/memory-account.ts'
 import type { Clock } from '../../env/env.ts'
 import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
@@ -25,7 +25,7 @@ export type StateAction =
   | { readonly do: 'delete' }
 
 export interface ShareCoordinatorShardOptions {
-  readonly memory?: NodeMemory
+  readonly memory?: MemoryAccount
   readonly host: ShardHost<ShareStateRecord>
   readonly clock: Clock
   readonly metadata: MetadataView
@@ -171,8 +171,8 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'share groups read too many partitions')
     }
     const { memory } = this.#options
-    if (known === undefined && memory !== undefined && memory.roomBytes <= 0) {
-      const reason = `${memory.limitingKey} is used up: raise it, or delete unused groups or topics`
+    if (known === undefined && memory !== undefined && memory.roomFor('share group states') < 1) {
+      const reason = `${memory.limitingKey('share group states')} is used up: raise it, or delete unused groups or topics`
       throw new KafkaError(ErrorCode.INVALID_REQUEST, reason)
     }
     const { stateEpoch, leaderEpoch, snapshotEpoch, startOffset, completeCount, batches } = state

@@ -53,14 +53,20 @@ export class ShareCoordinator {
     this.#options = options
     const { clock, metadata } = options
     const states = { count: 0 }
-    options.config.memory.meter('share group states', () => states.count)
+    options.config.memory.account.meter('share group states', () => states.count)
     this.limit = () => ({ key: 'share group states', used: states.count, max: MAX_STATES })
     this.#topic = new CoordinatorTopic(
       SHARE_STATE_TOPIC,
       options,
       shareStateCodec,
       (host) =>
-        new ShareCoordinatorShard({ memory: options.config.memory, host, clock, metadata, states }),
+        new ShareCoordinatorShard({
+          memory: options.config.memory.account,
+          host,
+          clock,
+          metadata,
+          states,
+        }),
     )
   }
 

@@ -26,6 +26,7 @@ import {
 } from './transaction-coordinator-shard.ts'
 import { type TransactionRecord, transactionRecordCodec } from './transaction-records.ts'
 
+const IDS_KEY = 'ottla.transactional.ids.max'
 /** Delay before another attempt to complete a transaction. */
 const COMPLETE_AGAIN_MS = 100
 
@@ -195,7 +196,7 @@ export class TransactionCoordinator {
     const startMs = clock.monotonicMs()
     let newProducerId: number | undefined
     let mayExceed = false
-    const hasRoom = () => mayExceed || isBelow(this.limit())
+    const hasRoom = () => mayExceed || isBelow(this.#limitInMemory())
     for (;;) {
       this.#completions.release(transactionalId)
       const attempt = await this.#topic.run(transactionalId, (shard) => ({
@@ -224,13 +225,10 @@ export class TransactionCoordinator {
   async #makeRoom(): Promise<boolean> {
     const { clock, logger } = this.#options
     const { runtime } = this.#topic
-    const { key, used, max, evictable: notOngoing } = this.limit()
-    const { memory } = this.#options.config
-    // More ids than the memory allows were stored with a larger bound, and none is dropped for that.
-    const isOverfull = used > max * (9 / 8) && memory.hasLowered('ottla.transactional.ids.max')
-    if (isOverfull || memory.isHeapFull) {
-      const full = isOverfull ? 'ottla.memory.bytes' : '--max-old-space-size'
-      const message = `new transactional ids are refused: raise ${full}, or lower transactional.id.expiration.ms`
+    const { key, used, max, evictable: notOngoing } = this.#limitInMemory()
+    // So many more ids than the memory holds were stored with a larger bound. None is dropped for that.
+    if (key !== IDS_KEY && used > max * (9 / 8)) {
+      const message = `new transactional ids are refused: raise ${key}, or lower transactional.id.expiration.ms`
       if (this.#mayLog()) logger.warn({ used, max }, message)
       throw new KafkaError(ErrorCode.POLICY_VIOLATION, message)
     }
@@ -335,7 +333,15 @@ export class TransactionCoordinator {
     const shards = this.#topic.runtime.writableShards()
     const count = shards.reduce((sum, { shard }) => sum + shard.idCount, 0)
     const ongoing = shards.reduce((sum, { shard }) => sum + shard.ongoingCount, 0)
-    return limitUse(this.#options.config, 'ottla.transactional.ids.max', count, count - ongoing)
+    return limitUse(this.#options.config, IDS_KEY, count, count - ongoing)
+  }
+
+  /** Returns the limit of the key, or that of the node's memory if it is lower. */
+  #limitInMemory(): LimitUse {
+    const { memory } = this.#options.config
+    const limit = this.limit()
+    const max = limit.used + Math.floor(memory.account.roomFor(IDS_KEY))
+    return max < limit.max ? { ...limit, max, key: memory.account.limitingKey(IDS_KEY) } : limit
   }
 
   /** Returns the wanted transactional ids of those that this broker coordinates. */

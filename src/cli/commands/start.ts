@@ -3,7 +3,6 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
-import { bigBuffers } from '../../base/big-buffers.ts'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
@@ -20,11 +19,11 @@ import { trimFreedMemory } from '../../env/node/freed-memory.ts'
 import { heapUse } from '../../env/node/heap-use.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import type { ProcessLog } from '../../env/node/logger.ts'
-import { keepMemoryWithin } from '../../env/node/memory-watch.ts'
 import { hostname, openFileLimit, peerLocationOf } from '../../env/node/network-host.ts'
 import { openObjectStore } from '../../env/node/stores/open-store.ts'
 import { threadsOf } from '../../env/node/thread.ts'
 import type { FirstClient } from '../../launch/first-client.ts'
+import { watchMemory } from '../../launch/memory-limit.ts'
 import type { ClusterPlan } from '../../launch/plan-cluster.ts'
 import type { NodeHost, NodeInit } from '../../launch/start-node.ts'
 import { hideFromGit } from '../git-ignore.ts'
@@ -90,11 +89,7 @@ export class CommandNodes {
       firstClient: host.firstClient,
       earlyPorts: host.earlyPorts,
       hasServiceProcess: true,
-      onBudgets: ({ budgets }) => {
-        if (budgets.poolBytes === Infinity) return
-        bigBuffers.maxFreeBytes = budgets.poolBytes
-        keepMemoryWithin(plan.nodes.length * budgets.brokerBytes)
-      },
+      onBudgets: (memory) => watchMemory(memory, plan.nodes.length),
       isControlled: host.isControlled === true || host.adminPort !== undefined,
       declares: false,
       init: init && (await markingImage(init)),

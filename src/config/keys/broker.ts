@@ -63,7 +63,7 @@ export const brokerOnlyKeys = {
     scope: 'node',
     default: null,
     min: 128 * MIB,
-    doc: 'Memory of the node, with the process of its services. Below 2 GiB, the defaults of all budgets and of the limits on what accumulates follow from it. Unset: the limit of the container, or else three quarters of the machine. The nodes of a cluster started with one command share that.',
+    doc: 'Memory of the node, with the process of its services. Below 2 GiB, it sizes the buffers and caches, and limits all that accumulates. Unset: the limit of the container, or else three quarters of the machine. The nodes of a cluster started with one command share that.',
   },
   'ottla.storage.memory.max.bytes': {
     type: 'long',
@@ -78,7 +78,7 @@ export const brokerOnlyKeys = {
     default: 50,
     min: 1,
     max: 100,
-    doc: 'Like ottla.storage.memory.max.bytes, as a percentage of the memory that is free when the broker starts, or of ottla.memory.bytes if that is lower. Below 2 GiB, what an idle node needs is left out first. The nodes of a cluster started with one command share it.',
+    doc: 'Like ottla.storage.memory.max.bytes, as a percentage of the memory that is free when the broker starts, or of ottla.memory.bytes if that is lower. In a container below 2 GiB, the logs get all that is free, up to 1 GiB, unless this is set. The nodes of a cluster started with one command share it.',
   },
   'ottla.metrics.port': {
     type: 'int',

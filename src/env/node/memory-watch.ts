@@ -1,17 +1,28 @@
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { requireV8 } from '../../base/packages.ts'
 import { loadTrim } from './freed-memory.ts'
-import { residentBytes } from './resident-memory.ts'
+import { heapUse, oldSpaceLimit } from './heap-use.ts'
+import { anonymousBytes, residentBytes } from './resident-memory.ts'
 
 const LOOK_MS = 100
-/** Garbage is collected from this share of the bound on, after each growth by `STEP` of it. */
+/** Garbage is collected from this share of the bound or the heap on, after each growth by `STEP` of it. */
 const NEAR = 0.7
 const STEP = 1 / 24
+/** It is collected this often without growth, while it may be the reason for a refusal. */
+const DOUBT_MS = 10_000
 
-let boundBytes = 0
-/** The least resident memory since the last collection. */
-let lowBytes = 0
-let nextMs = 0
+export interface MemoryOwner {
+  /** Returns the memory that this process may have now. */
+  boundBytes(): number
+  /** Is called after each look. Returns true if it has found more than the owner can explain. */
+  measured(heldBytes: number, heapBytes: number, isCollected: boolean): boolean
+}
+
+let owner: MemoryOwner | undefined
+let [boundBytes, maxHeapBytes] = [0, 0]
+/** The least resident memory and the least heap since the last collection. */
+let [lowBytes, lowHeapBytes] = [0, 0]
+let [collectedMs, nextMs] = [0, 0]
 let collect: (() => void) | undefined
 
 /**
@@ -19,22 +30,47 @@ let collect: (() => void) | undefined
  * nothing of that bound: it lets the heap grow to several times what is alive, and tens of
  * megabytes of dead buffers gather. It affects the whole process, so no library may call it.
  */
-export function keepMemoryWithin(bytes: number): void {
-  if (boundBytes === 0) setInterval(look, LOOK_MS).unref()
-  boundBytes = bytes
+export function keepMemoryWithin(next: MemoryOwner): void {
+  if (owner === undefined) setInterval(look, LOOK_MS).unref()
+  owner = next
+  boundBytes = next.boundBytes()
   // Buffers can fill a small container between two timers.
-  bigBuffers.onAllocated = look
+  bigBuffers.onAllocated = lookAtResident
 }
 
 function look(): void {
+  boundBytes = owner!.boundBytes()
+  maxHeapBytes ||= oldSpaceLimit()
+  const isResidentNear = lookAtResident()
+  const { used } = heapUse()
+  const isNear = isResidentNear || used >= NEAR * maxHeapBytes
+  lowHeapBytes = Math.min(lowHeapBytes, used)
+  if (used >= NEAR * maxHeapBytes && used >= lowHeapBytes + STEP * maxHeapBytes) collectIfDue()
+  const old = requireV8()
+    .getHeapSpaceStatistics()
+    .find(({ space_name: name }) => name === 'old_space')
+  const reusableBytes = old ? old.physical_space_size - old.space_used_size : 0
+  const isInDoubt = owner!.measured(anonymousBytes() - reusableBytes, heapUse().used, isNear)
+  if (isInDoubt && performance.now() > collectedMs + DOUBT_MS) collectIfDue()
+}
+
+/** Returns true if the resident memory is near the bound. */
+function lookAtResident(): boolean {
   const bytes = residentBytes()
   lowBytes = Math.min(lowBytes, bytes)
-  if (bytes < NEAR * boundBytes || bytes < lowBytes + STEP * boundBytes) return
+  if (bytes < NEAR * boundBytes) return false
+  if (bytes >= lowBytes + STEP * boundBytes) collectIfDue()
+  return true
+}
+
+function collectIfDue(): void {
   const startMs = performance.now()
   if (startMs < nextMs) return
   collect ??= loadCollector()
   collect()
   lowBytes = residentBytes()
+  lowHeapBytes = heapUse().used
+  collectedMs = startMs
   // Collections get at most a third of the time, so that heartbeats and requests go on.
   nextMs = startMs + 3 * (performance.now() - startMs)
 }

@@ -4,7 +4,7 @@ import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
 import { MIB } from '../../config/keys/row.ts'
-import { MEMORY_KEY } from '../../config/memory-budgets.ts'
+import { MEMORY_KEY, PROGRAM_BYTES } from '../../config/memory-budgets.ts'
 import { NetworkError, type RelayedClient, type Socket } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
@@ -52,6 +52,8 @@ export class ServiceSupervisor {
       config.get('ottla.services.memory.bytes') ??
       Math.max(MIN_DEFAULT_MEMORY_BYTES, Math.floor(hostBytes / 2))
     this.#child = this.#spawn()
+    const ownBytes = () => Math.max(0, this.#child.use.residentBytes - PROGRAM_BYTES)
+    config.memory.account.meter('services', ownBytes)
   }
 
   /** Resolves when the services have opened their ports. Rejects like `startServices`. */

@@ -71,9 +71,10 @@ it('when offsets fill their memory, new groups are refused and existing ones go 
   expect(await node.commit('first', 1)).toBe(ErrorCode.NONE)
   let count = 0
   while (count < 1_000 && (await node.commit(`g${count}`, 500)) === ErrorCode.NONE) count++
+  expect(count).toBeGreaterThan(300)
   expect(count).toBeLessThan(1_000)
   expect(await node.commit('last', 1)).toBe(ErrorCode.INVALID_COMMIT_OFFSET_SIZE)
-  expect(node.log()).toMatch(/ottla.offsets.memory.max.bytes is used up.*ottla group delete/)
+  expect(node.log()).toMatch(/ottla.memory.bytes is used up.*ottla group delete/)
   expect(await node.commit('first', 500)).toBe(ErrorCode.NONE)
   await node.client.send('DeleteGroups', 1, { groupsNames: ['first', 'g0'] })
   expect(await node.commit('last', 1)).toBe(ErrorCode.NONE)
@@ -83,7 +84,7 @@ it('a node with more than its bound allows keeps it all, takes no more, and says
   tags: 'system',
 }, async () => {
   const large = await start(512)
-  await large.create('t', 4_000)
+  await large.create('t', 4_200)
   await large.commit('app', 10)
   expect(await large.produce('t', batchOf(10))).toBe(ErrorCode.NONE)
   await large.broker.close()
@@ -93,7 +94,7 @@ it('a node with more than its bound allows keeps it all, takes no more, and says
     errorCode: ErrorCode.INVALID_PARTITIONS,
     errorMessage: expect.stringMatching(/delete unused topics.*ottla.memory.bytes/),
   })
-  expect(await small.commit('new', 1)).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED)
+  expect(await small.commit('new', 1)).toBe(ErrorCode.NONE)
   expect(await small.commit('app', 20)).toBe(ErrorCode.NONE)
   const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0 }
   expect(await small.produce('t', batchOf(10, producer))).toBe(ErrorCode.NONE)
@@ -110,12 +111,37 @@ it('the logs in memory get what partitions leave', async () => {
   const node = await start(128)
   limitMemory(node.disk, node.broker.context.config)
   const { freeBytes, totalBytes } = node.disk.space()
-  expect(totalBytes).toBe(32 * MIB)
+  expect(totalBytes).toBe(48 * MIB)
   await node.create('t', 1_500)
   expect(node.disk.space().freeBytes).toBeLessThan(freeBytes - 5 * MIB)
-  node.disk.open('/records', 'create').truncate(16 * MIB)
+  node.disk.open('/records', 'create').truncate(26 * MIB)
   expect((await node.create('more', 100)).errorCode).toBe(ErrorCode.INVALID_PARTITIONS)
   expect(await node.produce('t', batchOf(1_000))).toBe(ErrorCode.NONE)
+})
+
+it('connections are refused when they have filled what the others leave', async () => {
+  const node = await start(128)
+  const { account } = node.broker.context.config.memory
+  account.meter('ottla.storage.memory.max.bytes', () => 47 * MIB)
+  for (const _ of range(200)) {
+    const client = await RawClient.connect(node.broker.port)
+    onTestFinished(() => client.destroy())
+  }
+  await expect.poll(node.log).toContain('no room in ottla.memory.bytes')
+  expect(account.countOf('max.connections')).toBeGreaterThan(MIB)
+  expect((await node.create('t', 1)).errorCode).toBe(ErrorCode.NONE)
+})
+
+it('a consumer gets a fetch session only while the node has room for it', async () => {
+  const node = await start(128)
+  const partitions = range(5_000).map((partition) => ({
+    partition,
+    fetchOffset: 0,
+    partitionMaxBytes: 1,
+  }))
+  const request = { ...fetchOf('t'), sessionEpoch: 0, topics: [{ topic: 't', partitions }] }
+  const hasSession = async () => (await node.client.send('Fetch', 11, request)).sessionId !== 0
+  expect([await hasSession(), await hasSession(), await hasSession()]).toEqual([true, true, false])
 })
 
 it('a batch that is larger than every budget gets in and out', async () => {

@@ -258,7 +258,7 @@ it('each broker takes the partitions that its own memory holds, and cluster info
   const cluster = await newCluster(small)
   await cluster.start(0, { 'ottla.memory.bytes': `${2 ** 30}` })
   await cluster.start(1, small)
-  const count = cluster.brokers[1].context.config.get('ottla.partitions.per.broker.max') + 1
+  const count = cluster.brokers[1].context.config.memory.maxPartitions! + 1
   const admin = await cluster.admin()
   const createOn = (id: number) => {
     const replicaAssignment = Array.from({ length: count }, (_, partition) => ({

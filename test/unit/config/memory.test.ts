@@ -5,7 +5,7 @@ import { GIB, MIB } from '../../../src/config/keys/row.ts'
 
 function configIn(containerMib: number | undefined, keys = {}, more = {}, heapMib = 4_096) {
   const containerBytes = containerMib && containerMib * MIB
-  const alone = { nodeCount: 1, hasServices: false, isInCluster: false }
+  const alone = { nodeCount: 1, hasServices: false }
   const machine = { totalBytes: 8 * GIB, containerBytes, ...alone, ...more }
   return BrokerConfig.of(keys).fitTo(machine, () => heapMib * MIB)
 }
@@ -29,7 +29,7 @@ it('from 2 GiB on, each key has the default of its row', () => {
   const others = (config: BrokerConfig) =>
     describeBroker(config).filter(({ name }) => name !== 'ottla.memory.bytes')
   const keys = { 'ottla.storage': 'memory' }
-  const config = configIn(2_048, keys, { hasServices: true, isInCluster: true })
+  const config = configIn(2_048, keys, { hasServices: true })
   expect(others(config)).toEqual(others(BrokerConfig.of(keys)))
   expect(config.memory.maxUnreadBytes).toBe(512 * MIB)
 })
@@ -41,7 +41,7 @@ it('no budget shrinks when the bound grows', () => {
       keys.includes(name) ? Number(value) : [],
     )
   const [small, medium, ample] = [128, 2_047, 2_048].map(valuesIn)
-  expect(small.length).toBeGreaterThan(10)
+  expect(small.length).toBeGreaterThan(7)
   expect(small.filter((value, at) => !(value < medium[at] && medium[at] <= ample[at]))).toEqual([])
 })
 
@@ -56,20 +56,21 @@ it('a key that is set wins, with a warning if it does not fit', () => {
   ).toBeDefined()
 })
 
-it('a limit that is set higher is not undone by the budget that it shares', () => {
-  const { memory } = configIn(256, { 'ottla.groups.max': '60000' })
-  memory.meter('ottla.groups.max', () => 59_000)
-  expect(memory.roomBytes).toBeGreaterThan(0)
-  expect(memory.whyOverfull()).toBeUndefined()
+it('a buffer shrinks as the node fills, unless its key is set', () => {
+  const [unset, set] = ['queued.max.request.bytes', 'ottla.fetch.memory.max.bytes'] as const
+  const config = configIn(256, { [set]: `${7 * MIB}` })
+  config.memory.account.meter('ottla.storage.memory.max.bytes', () => 170 * MIB)
+  config.memory.account.limits()
+  const sizes = [unset, set].map((key) => config.memory.bufferBytes(key))
+  expect(sizes).toEqual([Math.floor(config.get(unset) / 4), 7 * MIB])
 })
 
-it('limits that fit one by one do not fill the heap together', () => {
-  const { memory } = configIn(2_048, {}, {}, 1_024)
-  memory.meter('ottla.groups.max', () => 200_000)
-  expect(memory.roomBytes).toBeGreaterThan(0)
-  memory.meter('ottla.partitions.per.broker.max', () => 28_000)
-  expect(memory.roomBytes).toBeLessThan(0)
-  expect([memory.limitingKey, memory.isHeapFull]).toEqual(['--max-old-space-size', false])
-  memory.meter('ottla.producer.ids.max', () => 200_000)
-  expect(memory.isHeapFull).toBe(true)
+it.each([
+  [512, {}, 398],
+  [512, { 'ottla.storage.memory.max.percent': '25' }, 128],
+  [undefined, {}, 512],
+])('--memory with a service in %s MiB and with %j holds %i MiB', (mib, keys, storeMib) => {
+  const machine = { hasServices: true, totalBytes: GIB }
+  const config = configIn(mib, { 'ottla.storage': 'memory', ...keys }, machine)
+  expect(config.get('ottla.storage.memory.max.bytes')! >> 20).toBe(storeMib)
 })

@@ -299,7 +299,7 @@ export class LogCleaner {
       cutCount,
       expiry: this.#expiryOf(log),
       resources: {
-        mapBytes: config.get('log.cleaner.dedupe.buffer.size'),
+        mapBytes: config.memory.bufferBytes('log.cleaner.dedupe.buffer.size'),
         loadFactor: config.get('log.cleaner.io.buffer.load.factor'),
         windowBytes: Math.max(MIN_WINDOW_BYTES, Math.floor(ioBytes / 2)),
         bytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),

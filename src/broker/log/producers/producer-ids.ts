@@ -5,14 +5,14 @@ import type { ProducerState } from './producer-state.ts'
 export const RETRY_HORIZON_MS = 330_000
 const SWEEP_MS = 10_000
 export const NO_ROOM_FOR_IDS =
-  'new producer ids are refused: the memory for ottla.producer.ids.max is used up. Ids make room once they are idle for six minutes; reuse producers, or raise ottla.memory.bytes'
+  'new producer ids are refused: the memory of the node is used up. Ids make room once they are idle for six minutes; reuse producers, or raise ottla.memory.bytes'
 
 /** A limit that follows from the node's memory. No id is dropped for it that may still retry. */
 export interface MemoryForIds {
   readonly clock: Clock
   readonly logger: Logger
-  /** Returns the most ids that the memory holds now. */
-  readonly max: () => number
+  /** Returns how many more ids the memory holds, for somebody who has `held` of them. */
+  readonly roomFor: (held: number) => number
 }
 
 /**
@@ -28,14 +28,11 @@ export class ProducerIds {
   #limit: number
 
   readonly #memory: MemoryForIds | undefined
-  /** Ids from snapshots count as seen at this time. */
-  readonly #startedMs: number
   #sweptMs = Number.NEGATIVE_INFINITY
   #warnedMs = Number.NEGATIVE_INFINITY
 
   constructor(maxPerLog: number, max: number, memory?: MemoryForIds) {
     this.#memory = memory
-    this.#startedMs = memory?.clock.monotonicMs() ?? 0
     this.#maxPerLog = maxPerLog
     this.#max = max
     this.#limit = max
@@ -51,49 +48,35 @@ export class ProducerIds {
     this.#logs.add(producers)
     this.#limitTo(this.#maxPerLog, producers)
     if (this.#count > this.#limit) this.#makeRoom()
-    if (size > countedSize) this.#dropIdleIfFull()
   }
 
   get count(): number {
     return this.#count
   }
 
-  /** The number of ids that would make room for new ones. */
-  get evictableCount(): number {
-    if ((this.#memory?.max() ?? Infinity) === Infinity) return this.#count
-    return [...this.#logs].reduce((sum, producers) => sum + this.#idleOf(producers).length, 0)
-  }
-
   /**
-   * Reports whether a leader may take a new id into this log. At the limit, logs with few ids still
-   * may, so that the clients of one topic do not stop those of the others.
+   * Reports whether a leader may take a new id into this log. When memory is short, logs with few ids
+   * still may, and so may a producer that returns after its id was dropped.
    */
-  admitsNew({ size }: ProducerState): boolean {
+  admitsNew({ size }: ProducerState, isReturning: boolean): boolean {
     if (this.#memory === undefined) return true
-    this.#dropIdleIfFull()
-    const { clock, logger } = this.#memory
-    const max = this.#memory.max()
-    const hasFew = size === 0 || size < max / this.#logs.size / 2
-    if (this.#count < max * (hasFew ? 5 / 4 : 1)) return true
+    const { clock, logger, roomFor } = this.#memory
+    const hasFew = size === 0 || size < this.#count / this.#logs.size / 2
+    if (roomFor(hasFew || isReturning ? 0 : this.#count) >= 1) return true
     if (clock.monotonicMs() - this.#warnedMs < 6 * SWEEP_MS) return false
     this.#warnedMs = clock.monotonicMs()
-    logger.warn({ used: this.#count, max }, NO_ROOM_FOR_IDS)
+    logger.warn({ used: this.#count }, NO_ROOM_FOR_IDS)
     return false
   }
 
-  #idleOf(producers: ProducerState): ReturnType<ProducerState['idleSince']> {
+  /** Drops the ids that can no longer retry, by the times at which this node has last seen them. */
+  dropIdle(): void {
     const clock = this.#memory?.clock
-    if (clock === undefined || clock.monotonicMs() - this.#startedMs < RETRY_HORIZON_MS) return []
-    return producers.idleSince(clock.now() - RETRY_HORIZON_MS)
-  }
-
-  #dropIdleIfFull(): void {
-    if (this.#memory === undefined || this.#count < this.#memory.max()) return
-    const nowMs = this.#memory.clock.monotonicMs()
-    if (nowMs - this.#sweptMs < SWEEP_MS) return
-    this.#sweptMs = nowMs
+    if (clock === undefined || clock.monotonicMs() - this.#sweptMs < SWEEP_MS) return
+    this.#sweptMs = clock.monotonicMs()
     for (const producers of this.#logs) {
-      for (const entry of this.#idleOf(producers)) producers.remove(entry)
+      for (const entry of producers.idleSince(clock.now() - RETRY_HORIZON_MS))
+        producers.remove(entry)
       this.#limitTo(this.#maxPerLog, producers)
     }
   }

@@ -2,6 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { endOfTurn, pause } from '../../../env/pause.ts'
 import {
   baseOffsetOf,
+  baseSequenceOf,
   isControl,
   isLogAppendTime,
   isTransactional,
@@ -132,7 +133,8 @@ export class LogAppends {
         return duplicate(lastOffset - offsetDelta, lastOffset, appendTimeMs < 0 ? -1 : timestampMs)
       }
       const isNew = producers.epochOf(producerIdOf(admitted, 0)) === -1
-      if (isNew && !this.#parts.context.producerIds.admitsNew(producers)) {
+      const { producerIds } = this.#parts.context
+      if (isNew && !producerIds.admitsNew(producers, baseSequenceOf(admitted, 0) > 0)) {
         return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, NO_ROOM_FOR_IDS)
       }
       const errorCode = producers.check(admitted, true)

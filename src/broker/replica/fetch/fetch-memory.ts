@@ -1,10 +1,13 @@
 import type { BrokerConfig } from '../../../config/broker-config.ts'
+import type { NodeMemory } from '../../../config/node-memory.ts'
 import type { Clock } from '../../../env/env.ts'
 
 /** Once fetches hold this many bytes, responses send from the log's files wherever they can. */
 const MUCH_BYTES = 64 * 1024 * 1024
 /** What is reserved for a fetch while the memory is full: a batch of the default size limit. */
 const RESERVED_BYTES = 1024 * 1024
+
+const KEY = 'ottla.fetch.memory.max.bytes'
 
 interface Line {
   readonly fromBytes: number
@@ -17,7 +20,7 @@ interface Line {
  */
 export class FetchMemory {
   readonly #clock: Clock
-  readonly #limitBytes: number
+  readonly #memory: NodeMemory
   /**
    * The fetches that wait while this much memory is in use: of new connections, and of known readers,
    * whom a crowd that reads nothing must not stop. Waiting keeps the server from closing slow readers.
@@ -29,7 +32,7 @@ export class FetchMemory {
 
   constructor(config: BrokerConfig, clock: Clock) {
     this.#clock = clock
-    this.#limitBytes = config.get('ottla.fetch.memory.max.bytes')
+    this.#memory = config.memory
     const lineAt = (share: number): Line => ({
       fromBytes: share * config.memory.maxUnreadBytes,
       waiting: new Set(),
@@ -53,7 +56,7 @@ export class FetchMemory {
 
   /** True if fetches and unsent responses together have reached the memory limit. */
   get isFull(): boolean {
-    return this.#usedBytes + this.#unsentBytes >= this.#limitBytes
+    return this.#usedBytes + this.#unsentBytes >= this.#memory.bufferBytes(KEY)
   }
 
   /** True if fetches and unsent responses together hold so much that files should be sent. */
@@ -66,7 +69,7 @@ export class FetchMemory {
   }
 
   #hasRoom({ fromBytes }: Line): boolean {
-    return this.#usedBytes + this.#unsentBytes < fromBytes
+    return this.#usedBytes + this.#unsentBytes < this.#memory.shareOf(KEY) * fromBytes
   }
 
   /**

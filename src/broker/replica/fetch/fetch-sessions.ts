@@ -34,6 +34,8 @@ const ABANDONED_MS = 600_000
  * or loses the one it had, and its client sends full requests.
  */
 const MAX_TARGETS = 200_000
+/** The memory of one of them. In a small node, consumers get fewer. */
+const TARGET_BYTES = 400
 
 /**
  * The fetch sessions of all clients (KIP-227), at most `max.incremental.fetch.session.cache.slots`.
@@ -99,7 +101,7 @@ export class FetchSessions {
     if (session.byId !== byId) return ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR
     this.#targetCount += session.update(request.topics, request.forgottenTopicsData)
     if (session.privileged) this.#pushOutConsumers(0)
-    if (this.#targetCount > MAX_TARGETS || hasLongName(request)) {
+    if (this.#targetCount > this.#maxTargets(session.privileged) || hasLongName(request)) {
       this.#close(session)
       return ErrorCode.FETCH_SESSION_ID_NOT_FOUND
     }
@@ -149,13 +151,20 @@ export class FetchSessions {
     const slots = this.#config.get('max.incremental.fetch.session.cache.slots')
     if (slots === 0) return false
     if (privileged) this.#pushOutConsumers(targets)
-    if (this.#targetCount + targets > MAX_TARGETS && !this.#evictIdle()) return false
+    const maxTargets = this.#maxTargets(privileged)
+    if (this.#targetCount + targets > maxTargets && !this.#evictIdle()) return false
     if (this.#sessions.size >= slots && !this.#evictIdle()) {
       const found = privileged ? this.#smallest(0) : this.#smallest(IDLE_MS + 1)
       if (found === undefined || (!privileged && found.size >= targets)) return false
       this.#close(found)
     }
-    return this.#targetCount + targets <= MAX_TARGETS
+    return this.#targetCount + targets <= maxTargets
+  }
+
+  #maxTargets(privileged: boolean): number {
+    const { budgets, account } = this.#config.memory
+    const bytes = privileged ? Infinity : budgets.fetchSessionsBytes * account.shareOfBuffers
+    return Math.min(MAX_TARGETS, bytes / TARGET_BYTES)
   }
 
   /**

@@ -67,7 +67,7 @@ export class FollowerFetcher {
     this.#options = options
     this.#syncs = new FollowerSyncs({
       clock: options.clock,
-      maxBytes: () => options.config.get('replica.fetch.response.max.bytes'),
+      maxBytes: () => options.config.memory.bufferBytes('replica.fetch.response.max.bytes'),
       synced: (followed) => this.#report(followed),
     })
     this.#fetched = new FetchedPartitions(options, {
@@ -289,7 +289,7 @@ export class FollowerFetcher {
       replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() },
       maxWaitMs: this.#longestWaitMs(mayWait, msToNext),
       minBytes: config.get('replica.fetch.min.bytes'),
-      maxBytes: config.get('replica.fetch.response.max.bytes'),
+      maxBytes: config.memory.bufferBytes('replica.fetch.response.max.bytes'),
       ...fields,
     }
   }

@@ -48,7 +48,7 @@ export class RemoteReads {
   }
 
   get #cacheBytes(): number {
-    return this.#config.get('ottla.remote.fetch.cache.bytes')
+    return this.#config.memory.bufferBytes('ottla.remote.fetch.cache.bytes')
   }
 
   get #bytesPerSecond(): number {

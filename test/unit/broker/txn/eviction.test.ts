@@ -34,9 +34,7 @@ describe('at the limit on transactional ids', () => {
   it('none is evicted if more are stored than the memory allows', async () => {
     const world = await TransactionWorld.open({ [KEY]: '10' }, 5)
     await take(world, 'stored', 10)
-    const get = world.config.get.bind(world.config)
-    vi.spyOn(world.config, 'get').mockImplementation((key) => (key === KEY ? 3 : get(key)))
-    vi.spyOn(world.config.memory, 'hasLowered').mockReturnValue(true)
+    vi.spyOn(world.config.memory.account, 'roomFor').mockReturnValue(-7)
     await expect(take(world, 'new', 1)).rejects.toThrow('raise ottla.memory.bytes')
     expect(await idsIn(world)).toHaveLength(10)
   })

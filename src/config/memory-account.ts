@@ -1,0 +1,228 @@
+// One account for all that accumulates in a node. Its use is estimated from counts, so that a deletion
+// makes room at once, and is corrected by measurements where the node has its process to itself.
+import { once } from '../base/once.ts'
+import { KIB, MIB } from './keys/row.ts'
+import { AMPLE_BYTES, MEMORY_KEY, PROGRAM_BYTES } from './memory-budgets.ts'
+
+/** The memory of one unit of each kind, as `bench/heap-at-limits.ts` measures it. */
+export const UNIT_BYTES = {
+  'ottla.partitions.per.broker.max': 14 * KIB,
+  'ottla.groups.max': 2_400,
+  'ottla.offsets.memory.max.bytes': 0.65,
+  'share group states': 500,
+  'ottla.group.memory.max.bytes': 0.65,
+  'ottla.producer.ids.max': 500,
+  'ottla.transactional.ids.max': 300,
+  'max.connections': 1,
+  'ottla.storage.memory.max.bytes': 1,
+  services: 1,
+} as const
+export type Accumulating = keyof typeof UNIT_BYTES
+
+const OUTSIDE_HEAP: readonly Accumulating[] = [
+  'max.connections',
+  'ottla.storage.memory.max.bytes',
+  'services',
+]
+/** What a node takes over when another one fails. */
+const COORDINATED: readonly Accumulating[] = [
+  'ottla.groups.max',
+  'ottla.offsets.memory.max.bytes',
+  'ottla.group.memory.max.bytes',
+  'ottla.transactional.ids.max',
+]
+
+/** The shares of the bound and of the heap at which they are used up. */
+const [FULL_BOUND, FULL_HEAP] = [0.84, 0.92]
+/** What an idle node has, without the pages of its program, and the part of it in the heap. */
+const [IDLE_BYTES, IDLE_HEAP_BYTES] = [32 * MIB, 24 * MIB]
+/**
+ * A kind, and one holder of it such as a host, may take this many times what it leaves free. So the
+ * largest is refused first, and the others go on.
+ */
+const [KIND_FACTOR, HOLDER_FACTOR] = [31, 15]
+/** The share of the account that each kind gets even if the others have taken more than all. */
+const RESERVE = 1 / 32
+/** The account refuses nothing to the services, or to a kind whose key is set. Each counts up to this share. */
+const MOST_OF_UNLIMITED = 3 / 4
+/** With less than this share free, a kind that has more than twice its reserve gives up what is idle. */
+const SHORT = 1 / 4
+const MIN_SHARE_OF_BUFFERS = 1 / 4
+/** The least of so many measurements counts, so that a burst of requests refuses nothing. */
+const MEASUREMENTS = 30
+
+export interface Measurement {
+  /** The memory of the process, without its program and without what its heap can use again. */
+  readonly heldBytes: number
+  readonly heapBytes: number
+  /** False if much of it may be garbage. It then corrects the estimate only downwards. */
+  readonly isCollected: boolean
+}
+
+export interface AccountOptions {
+  readonly boundBytes: number
+  readonly heapBytes: () => number
+  /** What buffers and caches take at most while the account is empty. */
+  readonly buffersBytes: number
+  readonly isSet: (kind: Accumulating) => boolean
+}
+
+interface Meter {
+  readonly count: () => number
+  readonly dropIdle: (() => void) | undefined
+}
+
+/** The use of the bound or of the heap, with the key or option that sets it. */
+interface Use {
+  readonly key: string
+  readonly used: number
+  readonly max: number
+}
+
+/** Returns the size of the account within a bound. */
+export function accountBytesOf(boundBytes: number): number {
+  if (boundBytes >= AMPLE_BYTES) return Infinity
+  // A container that has no room for the pages of the program reads them again and again.
+  const fullBytes = Math.min(FULL_BOUND * boundBytes, boundBytes - PROGRAM_BYTES)
+  return Math.max(16 * MIB, fullBytes - IDLE_BYTES)
+}
+
+export class MemoryAccount {
+  /** Returns by how much the coordinators of this node would grow if another node failed. */
+  takeoverFactor: () => number = () => 1
+  readonly #options: AccountOptions
+  readonly #maxBytes: number
+  readonly #maxHeapBytes: () => number
+  readonly #meters = new Map<Accumulating, Meter>()
+  /** By how much the latest measurements have exceeded the estimate. */
+  readonly #errors: { readonly bytes: number; readonly heapBytes: number }[] = []
+  #correction = { bytes: 0, heapBytes: 0 }
+  #shareOfBuffers = 1
+
+  constructor(options: AccountOptions) {
+    this.#options = options
+    this.#maxBytes = accountBytesOf(options.boundBytes)
+    this.#maxHeapBytes = once(() => FULL_HEAP * (options.heapBytes() - IDLE_HEAP_BYTES))
+  }
+
+  /** Names the function that counts one kind, and one that frees some of it when memory is short. */
+  meter(kind: Accumulating, count: () => number, dropIdle?: () => void): void {
+    this.#meters.set(kind, { count, dropIdle })
+  }
+
+  countOf(kind: Accumulating): number {
+    return this.#meters.get(kind)?.count() ?? 0
+  }
+
+  /** The share of their budgets that buffers and caches may use. They get what the account leaves. */
+  get shareOfBuffers(): number {
+    return this.#shareOfBuffers
+  }
+
+  /** Returns the units that a kind may add, for a holder that has `held` of them. It may be negative. */
+  roomFor(kind: Accumulating, held = 0): number {
+    return Math.min(...this.#roomsFor(kind, held))
+  }
+
+  /** Returns the key or option that makes room for a kind if it is raised. */
+  limitingKey(kind: Accumulating): string {
+    const [inBound, inHeap] = this.#roomsFor(kind, 0)
+    return inHeap < inBound ? '--max-old-space-size' : MEMORY_KEY
+  }
+
+  #roomsFor(kind: Accumulating, held: number): [inBound: number, inHeap: number] {
+    const [bound, heap] = this.#usesAfterDropping()
+    const unitBytes = UNIT_BYTES[kind] * this.#weightOf(kind)
+    const count = this.countOf(kind)
+    const roomIn = ({ used, max }: Use) => {
+      const left = (max - used) / unitBytes
+      const within = (factor: number, own: number) => (factor * left - own) / (factor + 1)
+      return Math.min(within(KIND_FACTOR, count), within(HOLDER_FACTOR, held))
+    }
+    const isFree = bound.max === Infinity || this.#options.isSet(kind)
+    return [
+      isFree ? Infinity : Math.max(roomIn(bound), (RESERVE * bound.max) / unitBytes - count),
+      OUTSIDE_HEAP.includes(kind) ? Infinity : roomIn(heap),
+    ]
+  }
+
+  #weightOf(kind: Accumulating): number {
+    return this.#maxBytes < Infinity && COORDINATED.includes(kind) ? this.takeoverFactor() : 1
+  }
+
+  /** Returns the use of the bound and of the heap, as far as they limit anything. */
+  limits(): Use[] {
+    return this.#usesAfterDropping()
+      .filter(({ max }) => max < Infinity)
+      .map(({ key, used, max }) => ({
+        key,
+        used: Math.max(0, Math.round(used)),
+        max: Math.round(max),
+      }))
+  }
+
+  #usesAfterDropping(): [bound: Use, heap: Use] {
+    const uses = this.#uses()
+    const short = uses.filter(({ used, max }) => used > (1 - SHORT) * max)
+    if (short.length === 0) return uses
+    for (const [kind, { count, dropIdle }] of this.#meters) {
+      const helps = ({ key, max }: Use) =>
+        count() * UNIT_BYTES[kind] > 2 * RESERVE * max &&
+        !(key === MEMORY_KEY && this.#options.isSet(kind))
+      if (dropIdle !== undefined && short.some(helps)) dropIdle()
+    }
+    return this.#uses()
+  }
+
+  #uses(): [bound: Use, heap: Use] {
+    const max = this.#maxBytes
+    let { bytes: used, heapBytes } = this.#correction
+    let presentBytes = used
+    for (const [kind, { count }] of this.#meters) {
+      const bytes = count() * UNIT_BYTES[kind]
+      const weighted = bytes * this.#weightOf(kind)
+      const isCapped =
+        weighted > MOST_OF_UNLIMITED * max && (kind === 'services' || this.#options.isSet(kind))
+      presentBytes += bytes
+      used += isCapped ? MOST_OF_UNLIMITED * max : weighted
+      if (!OUTSIDE_HEAP.includes(kind)) heapBytes += weighted
+    }
+    if (max < Infinity) {
+      const share = (max - presentBytes) / this.#options.buffersBytes
+      this.#shareOfBuffers = Math.max(MIN_SHARE_OF_BUFFERS, Math.min(1, share))
+    }
+    return [
+      { key: MEMORY_KEY, used, max },
+      { key: '--max-old-space-size', used: heapBytes, max: this.#maxHeapBytes() },
+    ]
+  }
+
+  /** Takes a measurement. Returns true if the node has more than its counts and buffers explain. */
+  correct({ heldBytes, heapBytes, isCollected }: Measurement): boolean {
+    const error = { bytes: heldBytes - IDLE_BYTES, heapBytes: heapBytes - IDLE_HEAP_BYTES }
+    for (const [kind, { count }] of this.#meters) {
+      const bytes = kind === 'services' ? 0 : count() * UNIT_BYTES[kind]
+      error.bytes -= bytes
+      if (!OUTSIDE_HEAP.includes(kind)) error.heapBytes -= bytes
+    }
+    // Buffers shrink before anything is refused. They are never all full at once.
+    const buffersBytes = (this.#shareOfBuffers * this.#options.buffersBytes) / 2
+    if (error.bytes > 0) error.bytes = Math.max(0, error.bytes - buffersBytes)
+    if (this.#errors.push(error) > MEASUREMENTS) this.#errors.shift()
+    const least = (field: keyof typeof error) =>
+      Math.min(isCollected ? Infinity : 0, ...this.#errors.map((it) => it[field]))
+    this.#correction = { bytes: least('bytes'), heapBytes: least('heapBytes') }
+    const [bound, heap] = this.#uses()
+    const isRaised = (by: number, { used, max }: Use) => by > 0 && used > (1 - SHORT) * max
+    return isRaised(this.#correction.bytes, bound) || isRaised(this.#correction.heapBytes, heap)
+  }
+
+  /** Returns the bound that the node needs, if it holds more than its own allows. */
+  get neededBytes(): number | undefined {
+    const [{ used, max }] = this.#uses()
+    // Requests that are admitted at the same time, and the reserves, may exceed the account a little.
+    if (used <= 1.15 * max) return undefined
+    const bytes = (used / (1 - SHORT) + IDLE_BYTES) / FULL_BOUND
+    return Math.min(AMPLE_BYTES, Math.ceil(bytes / (32 * MIB)) * 32 * MIB)
+  }
+}
