@@ -104,7 +104,11 @@ it('each file of the environment with synchronous calls of node:fs has a reason'
   const reasons = {
     'They implement the calls above.': ['direct-writer', 'disk', 'disk-file', 'send-queue'],
     'A start, a login or a connection to another node waits for the file.': ['config-file'],
-    'They run when the node starts or stops.': ['descriptor-limit', 'directory-lock'],
+    'They run when the node starts or stops.': [
+      'descriptor-limit',
+      'directory-lock',
+      'parent-cgroup',
+    ],
     'They read /proc.': ['guarded-process', 'network-host', 'process-figures', 'starvation'],
     'It reads /proc when the program of a command ends.': ['process-tree'],
     'They run in a test, or in a thread of their own.': ['threaded-http', 'watchdog-thread'],

@@ -1,4 +1,13 @@
 import { freemem, totalmem } from 'node:os'
+import { once } from '../../base/once.ts'
+import { parentCgroupLimitBytes } from './parent-cgroup.ts'
+
+/** A node without a limit takes this share of the machine. */
+const SHARE_OF_MACHINE = 0.75
+
+const limitOfParents = once(() =>
+  process.platform === 'linux' ? parentCgroupLimitBytes() : Infinity,
+)
 
 /**
  * Returns how much memory this process could take now: what is free, or the limit of its container
@@ -7,17 +16,33 @@ import { freemem, totalmem } from 'node:os'
 export function usableMemoryBytes(): number {
   // macOS counts only pages as free that hold nothing at all, which are always few.
   const freeBytes = process.platform === 'darwin' ? totalmem() : freemem()
-  // `constrainedMemory` returns 0 if there is no limit, or none that can be determined.
-  return Math.min(freeBytes, process.constrainedMemory() || Number.POSITIVE_INFINITY)
+  return Math.min(freeBytes, totalMemoryBytes())
+}
+
+export interface MachineMemory {
+  readonly totalBytes: number
+  readonly containerBytes: number | undefined
+  /** True if `containerBytes` is the limit of a parent cgroup. */
+  readonly isLimitOfParent: boolean
 }
 
 /** Returns the memory of the machine, and the limit of the container if that is lower. */
-export function machineMemory(): { totalBytes: number; containerBytes: number | undefined } {
-  const [totalBytes, limitBytes] = [totalmem(), totalMemoryBytes()]
-  return { totalBytes, containerBytes: limitBytes < totalBytes ? limitBytes : undefined }
+export function machineMemory(parentBytes = limitOfParents()): MachineMemory {
+  const totalBytes = totalmem()
+  // `constrainedMemory` returns 0 if there is no limit, or none that can be determined.
+  const ownBytes = process.constrainedMemory() || Infinity
+  const containerBytes = ownBytes < totalBytes ? ownBytes : undefined
+  // A parent's limit must not raise the bound. That of all pods of Kubernetes is nearly the machine.
+  const isLimitOfParent = parentBytes < (containerBytes ?? SHARE_OF_MACHINE * totalBytes)
+  return {
+    totalBytes,
+    containerBytes: isLimitOfParent ? parentBytes : containerBytes,
+    isLimitOfParent,
+  }
 }
 
 /** Returns the memory of the machine, or the limit of the container if that is lower. */
 export function totalMemoryBytes(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
+  const { totalBytes, containerBytes } = machineMemory()
+  return containerBytes ?? totalBytes
 }
