@@ -38,11 +38,12 @@ class BigBuffers {
   /** Is called whenever a few megabytes have been allocated, since no free block was there. */
   onAllocated: (() => void) | undefined
   #allocatedBytes = 0
+  readonly #adopted = new WeakSet<ArrayBufferLike>()
 
   take(sizeBytes: number): Buffer {
     const maxBytes = this.#surplus === undefined ? MAX_KEPT_BLOCK_BYTES : MAX_BLOCK_BYTES
     if (sizeBytes < POOLED_FROM_BYTES || sizeBytes > maxBytes) {
-      this.#countAllocation(sizeBytes)
+      this.countAllocation(sizeBytes)
       return Buffer.allocUnsafe(sizeBytes)
     }
     const sizeClass = sizeClassOf(sizeBytes)
@@ -57,18 +58,29 @@ class BigBuffers {
     const surplus = this.#surplus ?? []
     const index = surplus.findLastIndex(({ memory }) => memory.byteLength === blockBytes)
     if (index < 0) {
-      this.#countAllocation(blockBytes)
+      this.countAllocation(blockBytes)
       return Buffer.allocUnsafeSlow(blockBytes)
     }
     this.#surplusBytes -= blockBytes
     return Buffer.from(surplus.splice(index, 1)[0]!.memory)
   }
 
-  #countAllocation(sizeBytes: number): void {
+  /** Counts towards `onAllocated`. Also for large buffers that Node's own modules allocate. */
+  countAllocation(sizeBytes: number): void {
     this.#allocatedBytes += sizeBytes
     if (this.#allocatedBytes < REPORTED_BYTES) return
     this.#allocatedBytes = 0
     this.onAllocated?.()
+  }
+
+  /**
+   * Takes over large memory that nothing else uses. Where memory is short, its last `release` frees
+   * it at once: the output of zlib would outlive the next garbage collection.
+   */
+  adopt({ buffer: memory }: Buffer): void {
+    if (this.maxFreeBytes === Infinity || memory.byteLength < REPORTED_BYTES) return
+    this.#users.set(memory, 1)
+    this.#adopted.add(memory)
   }
 
   /** Leaves the surplus that has gone unused to the garbage collector. It is called periodically. */
@@ -106,6 +118,10 @@ class BigBuffers {
       return
     }
     this.#users.delete(memory)
+    if (this.#adopted.has(memory)) {
+      free(memory as ArrayBuffer)
+      return
+    }
     const { byteLength } = memory
     if (this.#freeBytes + this.#surplusBytes + byteLength > this.maxFreeBytes) return
     if (byteLength > MAX_KEPT_BLOCK_BYTES || this.#freeBytes + byteLength > KEPT_BYTES) {
@@ -123,6 +139,17 @@ class BigBuffers {
   releaseAll(chunks: readonly MaybePooled[]): void {
     for (const chunk of chunks) this.release(chunk)
   }
+}
+
+let closedPort: InstanceType<typeof MessageChannel>['port1'] | undefined
+
+/** Frees memory by moving it into a message that is dropped. Node 20 has no `transfer` for that. */
+function free(memory: ArrayBuffer): void {
+  if (closedPort === undefined) {
+    closedPort = new MessageChannel().port1
+    closedPort.close()
+  }
+  closedPort.postMessage(undefined, [memory])
 }
 
 function sizeClassOf(sizeBytes: number): number {

@@ -1,4 +1,5 @@
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
+import { bigBuffers } from '../../base/big-buffers.ts'
 import { type Codec, CodecError, DecompressionLimitError } from './codec.ts'
 
 /** Highest compression ratio that deflate can reach. */
@@ -17,7 +18,11 @@ export const gzip: Codec = {
   decompress(bytes, maxBytes) {
     try {
       const chunkSize = chunkBytesFor(bytes, maxBytes)
-      return gunzipSync(bytes, { maxOutputLength: maxBytes, chunkSize })
+      bigBuffers.countAllocation(chunkSize)
+      const output = gunzipSync(bytes, { maxOutputLength: maxBytes, chunkSize })
+      if (output.length > chunkSize) bigBuffers.countAllocation(output.length)
+      bigBuffers.adopt(output)
+      return output
     } catch (error) {
       // In Jest, errors of Node's modules are not instances of `Error`.
       const { code, message } = error as NodeJS.ErrnoException

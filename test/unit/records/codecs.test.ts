@@ -2,8 +2,9 @@ import zlib from 'node:zlib'
 import fc from 'fast-check'
 import lz4Napi from 'lz4-napi'
 import nativeSnappy from 'snappy'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { assembleBlocks } from '../../../scripts/assemble.ts'
+import { bigBuffers } from '../../../src/base/big-buffers.ts'
 import { once } from '../../../src/base/once.ts'
 import { BLOCKS_MODULE } from '../../../src/records/codecs/blocks-module.ts'
 import { WasmBlocks } from '../../../src/records/codecs/blocks-wasm.ts'
@@ -223,6 +224,22 @@ describe('gzip', () => {
   it('is compatible with zlib in both directions', () => {
     expect(gzip.decompress(zlib.gzipSync(texty), NO_LIMIT).equals(texty)).toBe(true)
     expect(zlib.gunzipSync(gzip.compress(texty, -1)).equals(texty)).toBe(true)
+  })
+
+  it('reports large output, and in little memory frees it at its last release', () => {
+    const [sizeBytes, onAllocated] = [4_000_000, vi.fn()]
+    const packed = zlib.gzipSync(Buffer.alloc(sizeBytes))
+    Object.assign(bigBuffers, { maxFreeBytes: 0, onAllocated })
+    onTestFinished(() => {
+      Object.assign(bigBuffers, { maxFreeBytes: Infinity, onAllocated: undefined })
+    })
+    const output = gzip.decompress(packed, NO_LIMIT)
+    expect(onAllocated).toHaveBeenCalledOnce()
+    bigBuffers.retain(output)
+    bigBuffers.release(output)
+    expect(output).toHaveLength(sizeBytes)
+    bigBuffers.release(output)
+    expect(output).toHaveLength(0)
   })
 })
 
