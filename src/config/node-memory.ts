@@ -10,11 +10,11 @@ import {
   budgetsOf,
   IDLE_BYTES,
   MEMORY_KEY,
+  SHARE_OF_MACHINE,
   STORE_KEY,
   UNREAD_PER_FETCH_BYTE,
 } from './memory-budgets.ts'
 
-const SHARE_OF_MACHINE = 0.75
 const MIN_DEFAULT_BYTES = 128 * MIB
 const PARTITIONS = 'ottla.partitions.per.broker.max'
 const STORE_PERCENT = 'ottla.storage.memory.max.percent'
@@ -24,6 +24,7 @@ export interface Machine {
   readonly hasServices: boolean
   readonly totalBytes: number
   readonly containerBytes: number | undefined
+  readonly isLimitOfParent?: boolean
   /** The nodes that one command has started on it. */
   readonly nodeCount: number
 }
@@ -57,11 +58,11 @@ export class NodeMemory {
   get bound(): MemoryBound | undefined {
     if (this.#setBytes !== undefined) return { bytes: this.#setBytes, origin: `from ${MEMORY_KEY}` }
     if (this.machine === undefined) return undefined
-    const { totalBytes, containerBytes, nodeCount } = this.machine
+    const { totalBytes, containerBytes, isLimitOfParent, nodeCount } = this.machine
     const [allBytes, origin] =
       containerBytes === undefined
         ? [totalBytes * SHARE_OF_MACHINE, 'three quarters of the machine']
-        : [containerBytes, 'the limit of the container']
+        : [containerBytes, `the limit of ${isLimitOfParent ? 'a parent cgroup' : 'the container'}`]
     return {
       bytes: Math.floor(Math.max(allBytes / nodeCount, Math.min(allBytes, MIN_DEFAULT_BYTES))),
       origin: nodeCount === 1 ? origin : `${origin}, shared by ${nodeCount} nodes`,

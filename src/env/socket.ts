@@ -7,6 +7,13 @@ export interface SocketAddresses {
   readonly localPort: number
 }
 
+/** The kernel's buffer for the bytes that a socket has received. */
+export interface ReceiveBuffer {
+  readonly bytes: number
+  /** The largest size that can be set. The kernel's own tuning may exceed it. */
+  readonly maxSetBytes: number
+}
+
 /** An ordered byte stream. Reading begins with `start`. */
 export interface Socket {
   readonly addresses: SocketAddresses
@@ -23,6 +30,12 @@ export interface Socket {
   readonly readTurn?: Promise<void> | undefined
   /** Has TCP acknowledge the received bytes at once, where the system allows that. */
   acknowledge?(): void
+  /** Limits the bytes that wait in the kernel to be sent, where the system allows that. */
+  limitUnsent?(bytes: number): void
+  /** Returns undefined if the system does not tell. */
+  receiveBuffer?(): ReceiveBuffer | undefined
+  /** Gives the receive buffer a size, which the kernel then no longer tunes. */
+  setReceiveBuffer?(bytes: number): void
   /**
    * Queues the chunks in order, if possible with one system call. They belong to the socket until
    * `taken` is called, when the kernel has accepted all of them. If the connection ends before

@@ -110,6 +110,7 @@ it('each file of the environment with synchronous calls of node:fs has a reason'
       'parent-cgroup',
     ],
     'They read /proc.': ['guarded-process', 'network-host', 'process-figures', 'starvation'],
+    'It reads /proc once.': ['system-calls'],
     'It reads /proc when the program of a command ends.': ['process-tree'],
     'They run in a test, or in a thread of their own.': ['threaded-http', 'watchdog-thread'],
     'They use a standard stream, as the log lines do.': ['broken-pipe', 'line-writer', 'terminal'],

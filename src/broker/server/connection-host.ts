@@ -11,6 +11,7 @@ import type { CloseReason } from './closing-log.ts'
 import type { MemoryLine } from './connection-reader.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { ServerLimits } from './server-limits.ts'
+import type { SocketBuffers } from './socket-buffers.ts'
 
 /** The server as its connections see it. */
 export interface ConnectionHost<Connection> {
@@ -25,6 +26,8 @@ export interface ConnectionHost<Connection> {
   readonly header: HeaderReader
   readonly memory: FrameMemory
   readonly readThrottle: MemoryLine
+  readonly sendBuffers: SocketBuffers
+  readonly receiveBuffers: SocketBuffers
   readonly maxFrameBytes: number
   readonly limits: ServerLimits
   /**

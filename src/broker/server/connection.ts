@@ -93,6 +93,7 @@ export class Connection implements SocketReceiver {
     }
     this.#lastActiveAtMs = this.#host.nowMs
     if (this.#dispatcher.isThrottled) this.#decoder.forgetSizes()
+    this.#host.receiveBuffers.count(this.socket, length)
     this.#decoder.received(length)
     this.work()
     // With Nagle's algorithm, a client holds its next requests back until TCP acknowledges these.
@@ -162,6 +163,7 @@ export class Connection implements SocketReceiver {
   flush(): void {
     this.#flushDue = false
     if (this.#state === 'closed') return
+    this.#host.sendBuffers.count(this.socket, this.unsent.collectedBytes)
     if (this.unsent.write()) this.#lastActiveAtMs = this.#host.nowMs
     this.#goOn()
   }

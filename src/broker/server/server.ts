@@ -45,6 +45,7 @@ import {
   sweepIntervalMs,
 } from './server-limits.ts'
 import { ListenerError, type ListenerOptions, type ServerOptions } from './server-options.ts'
+import { SocketBuffers } from './socket-buffers.ts'
 import { TlsListeners } from './tls-listeners.ts'
 
 /**
@@ -77,6 +78,8 @@ export class Server implements ConnectionHost<Connection> {
   readonly header = new HeaderReader()
   readonly memory: FrameMemory
   readonly readThrottle: ReadThrottle
+  readonly sendBuffers: SocketBuffers
+  readonly receiveBuffers: SocketBuffers
   readonly maxFrameBytes: number
   limits: ServerLimits
   nowMs: number
@@ -123,6 +126,8 @@ export class Server implements ConnectionHost<Connection> {
     this.nowMs = options.clock.monotonicMs()
     this.maxFrameBytes = options.config.get('socket.request.max.bytes')
     this.#maxUnreadBytes = options.maxUnreadBytes ?? MAX_UNREAD_BYTES
+    this.sendBuffers = new SocketBuffers(options.config, 'send')
+    this.receiveBuffers = new SocketBuffers(options.config, 'receive')
     this.failedLogins = new FailedLogins(options.listeners)
     this.#closingLog = new ClosingLog(options.clock, options.logger)
     this.#tls = new TlsListeners({
@@ -332,6 +337,8 @@ export class Server implements ConnectionHost<Connection> {
     this.failedLogins.note(connection.client)
     this.#connections.delete(connection)
     this.#relayed.delete(connection)
+    this.sendBuffers.closed(connection.socket)
+    this.receiveBuffers.closed(connection.socket)
     const { listenerName, remoteAddress } = connection.client
     if (!this.#ofThisNode.delete(connection))
       this.#connectionQuotas.left(listenerName, remoteAddress)
@@ -511,6 +518,8 @@ export class Server implements ConnectionHost<Connection> {
       for (const connection of this.#connections) connection.sweep(staysExhausted, isLineMoving)
       this.readThrottle.sweep()
       if (this.#options.isMemoryAwaited?.()) this.#closeSlowestReaders()
+      this.sendBuffers.sweep()
+      this.receiveBuffers.sweep()
       bigBuffers.sweep()
       this.#tls.sweep(this.nowMs)
       this.#sweepLater()

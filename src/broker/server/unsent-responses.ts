@@ -33,6 +33,11 @@ export class UnsentResponses {
     this.#socket = socket
   }
 
+  /** The bytes that the next `write` passes to the socket. */
+  get collectedBytes(): number {
+    return this.#chunkBytes
+  }
+
   get sizeBytes(): number {
     return this.#chunkBytes + this.queuedBytes
   }

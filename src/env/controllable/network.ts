@@ -8,6 +8,7 @@ import {
   type SocketReceiver,
   type TlsServerSettings,
 } from '../env.ts'
+import type { ReceiveBuffer } from '../socket.ts'
 
 /**
  * A network from which this node can be cut off and reconnected. While it is cut off, its listeners
@@ -172,6 +173,18 @@ class WatchedSocket implements Socket {
 
   acknowledge(): void {
     this.#inner.acknowledge?.()
+  }
+
+  limitUnsent(bytes: number): void {
+    this.#inner.limitUnsent?.(bytes)
+  }
+
+  receiveBuffer(): ReceiveBuffer | undefined {
+    return this.#inner.receiveBuffer?.()
+  }
+
+  setReceiveBuffer(bytes: number): void {
+    this.#inner.setReceiveBuffer?.(bytes)
   }
 
   get sendsFiles(): boolean {

@@ -2,6 +2,7 @@ import net from 'node:net'
 import { type Chunk, inMemory } from '#protocol'
 import type { Socket, SocketAddresses, SocketReceiver } from '../env.ts'
 import { BULK_BYTES } from '../scheduler.ts'
+import type { ReceiveBuffer } from '../socket.ts'
 import { scheduler } from './clock.ts'
 import { SendQueue } from './send-queue.ts'
 import { maySendFiles, systemCalls } from './system-calls.ts'
@@ -171,9 +172,28 @@ export class NodeSocket implements Socket {
     })
   }
 
+  get #descriptor(): number | undefined {
+    return this.#socket?.destroyed === false ? this.#handle?.fd : undefined
+  }
+
   acknowledge(): void {
-    const descriptor = this.#destroyed ? undefined : this.#handle?.fd
+    const descriptor = this.#descriptor
     if (descriptor !== undefined) systemCalls()?.acknowledge(descriptor)
+  }
+
+  limitUnsent(bytes: number): void {
+    const descriptor = this.#descriptor
+    if (descriptor !== undefined) systemCalls()?.limitUnsent(descriptor, bytes)
+  }
+
+  receiveBuffer(): ReceiveBuffer | undefined {
+    const descriptor = this.#descriptor
+    return descriptor === undefined ? undefined : systemCalls()?.receiveBuffer(descriptor)
+  }
+
+  setReceiveBuffer(bytes: number): void {
+    const descriptor = this.#descriptor
+    if (descriptor !== undefined) systemCalls()?.setReceiveBuffer(descriptor, bytes)
   }
 
   get sendsFiles(): boolean {

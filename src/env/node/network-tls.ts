@@ -15,6 +15,7 @@ import {
   type TlsSettings,
 } from '../env.ts'
 import { BULK_BYTES } from '../scheduler.ts'
+import type { ReceiveBuffer } from '../socket.ts'
 import { scheduler } from './clock.ts'
 import { NodeSocket, type ReadingWay } from './network-socket.ts'
 
@@ -284,6 +285,18 @@ class TlsSocket implements Socket {
 
   acknowledge(): void {
     this.#secure?.acknowledge()
+  }
+
+  limitUnsent(bytes: number): void {
+    this.#secure?.limitUnsent(bytes)
+  }
+
+  receiveBuffer(): ReceiveBuffer | undefined {
+    return this.#secure?.receiveBuffer()
+  }
+
+  setReceiveBuffer(bytes: number): void {
+    this.#secure?.setReceiveBuffer(bytes)
   }
 
   readonly sendsFiles = false

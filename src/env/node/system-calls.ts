@@ -1,4 +1,7 @@
+import { readFileSync } from 'node:fs'
 import { constants } from 'node:os'
+import { once } from '../../base/once.ts'
+import type { ReceiveBuffer } from '../socket.ts'
 import { type Koffi, loadKoffi } from './koffi.ts'
 
 /** System calls that Node does not offer. They are called through koffi, an optional package. */
@@ -15,6 +18,10 @@ export interface SystemCalls {
   sendBefore(socket: number, bytes: Buffer): number
   /** Has TCP acknowledge what the socket has received now, instead of with the response. */
   acknowledge(socket: number): void
+  /** Has the socket accept no more while it holds this many bytes that it has not sent yet. */
+  limitUnsent(socket: number, bytes: number): void
+  receiveBuffer(socket: number): ReceiveBuffer | undefined
+  setReceiveBuffer(socket: number, bytes: number): void
   /** Reports whether the page cache has this part of a file. */
   isCached(file: number, position: number, length: number): boolean
 }
@@ -24,15 +31,27 @@ const RWF_NOWAIT = 8
 const MSG_DONTWAIT = 0x40
 const MSG_NOSIGNAL = 0x4000
 const MSG_MORE = 0x8000
+const SOL_SOCKET = 1
+const SO_RCVBUF = 8
 const IPPROTO_TCP = 6
 const TCP_QUICKACK = 12
+const TCP_NOTSENT_LOWAT = 25
 /** With an even value of TCP_QUICKACK, Linux sends one acknowledgement and then delays again. */
-const ONCE = Int32Array.of(2)
+const ONCE = 2
 /**
  * The distance between the bytes that `isCached` probes. The kernel caches neighbouring pages
  * together.
  */
 const SAMPLE_BYTES = 256 * 1024
+
+/** The cap on SO_RCVBUF. Older kernels hide it from containers, and have 208 KiB by default. */
+const maxReceiveOption = once(() => {
+  try {
+    return Number(readFileSync('/proc/sys/net/core/rmem_max', 'latin1'))
+  } catch {
+    return 208 * 1024
+  }
+})
 
 let loaded: SystemCalls | 'unavailable' | undefined
 
@@ -75,6 +94,13 @@ function callsThrough(koffi: Koffi): SystemCalls | undefined {
   const sendFlags = MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE
   const preadv2 = library.func('preadv2', 'int64_t', parameters)
   const setsockopt = library.func('setsockopt', 'int', ['int', 'int', 'int', 'void *', 'int'])
+  const getsockopt = library.func('getsockopt', 'int', ['int', 'int', 'int', 'void *', 'void *'])
+  const option = new Int32Array(1)
+  const optionBytes = Int32Array.of(option.byteLength)
+  const setOption = (socket: number, level: number, name: number, value: number) => {
+    option[0] = value
+    setsockopt(socket, level, name, option, option.byteLength)
+  }
   const byte = Buffer.alloc(1)
   const target = koffi.alloc(iovec, 1)
   koffi.encode(target, iovec, { iov_base: byte, iov_len: byte.length })
@@ -83,7 +109,14 @@ function callsThrough(koffi: Koffi): SystemCalls | undefined {
   return {
     sendFile: (socket, file, position, count) => Number(sendfile(socket, file, [position], count)),
     sendBefore: (socket, bytes) => Number(send(socket, bytes, bytes.length, sendFlags)),
-    acknowledge: (socket) => setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, ONCE, ONCE.byteLength),
+    acknowledge: (socket) => setOption(socket, IPPROTO_TCP, TCP_QUICKACK, ONCE),
+    limitUnsent: (socket, bytes) => setOption(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes),
+    receiveBuffer: (socket) =>
+      getsockopt(socket, SOL_SOCKET, SO_RCVBUF, option, optionBytes) === 0
+        ? { bytes: option[0]!, maxSetBytes: 2 * maxReceiveOption() }
+        : undefined,
+    // Linux doubles the value.
+    setReceiveBuffer: (socket, bytes) => setOption(socket, SOL_SOCKET, SO_RCVBUF, bytes / 2),
     isCached: (file, position, length) => {
       const end = position + length
       for (let at = position; at < end; at += SAMPLE_BYTES) if (!hasByte(file, at)) return false

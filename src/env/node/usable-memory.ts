@@ -1,9 +1,7 @@
 import { freemem, totalmem } from 'node:os'
 import { once } from '../../base/once.ts'
+import { SHARE_OF_MACHINE } from '../../config/memory-budgets.ts'
 import { parentCgroupLimitBytes } from './parent-cgroup.ts'
-
-/** A node without a limit takes this share of the machine. */
-const SHARE_OF_MACHINE = 0.75
 
 const limitOfParents = once(() =>
   process.platform === 'linux' ? parentCgroupLimitBytes() : Infinity,

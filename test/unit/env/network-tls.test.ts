@@ -166,6 +166,14 @@ describe('TLS listeners', () => {
     expect(acknowledge.mock.calls.map(([file]) => fstatSync(file).isSocket())).toEqual([true])
   })
 
+  test.runIf(systemCalls())('the receive buffer can be given a size', async () => {
+    const { listener, next } = await echoServer()
+    await exchange(client(listener.port), Buffer.from('x'))
+    const { socket } = await next()
+    socket.setReceiveBuffer?.(200_000)
+    expect(socket.receiveBuffer?.()?.bytes).toBe(200_000)
+  })
+
   test('older protocol versions are refused', async () => {
     const { listener, next } = await echoServer()
     const options = {
