@@ -1,6 +1,7 @@
 /**
  * npx tsx bench/small-container.ts [--mib 256] [--times 1,10] [--image NAME] [--short] [LOAD…]
  * Runs each load, and then all at once, and prints the peak of resident memory beside the bound.
+ * `totalMib` adds what waits in the kernel for the sockets of clients, as a container does.
  * With --image, which must have Node, each node runs in a container with that limit, on the engine
  * that DOCKER_HOST names. Otherwise it is told its bound, and only watched. Needs Linux and openssl.
  * Fails if a node dies, or is watched above its bound.
@@ -147,12 +148,14 @@ async function measure(load: string, scenario: Scenario, times: number, folder: 
   }
   const residentMib = Math.max(...nodes.map((node) => node.residentMib))
   const anonymousMib = Math.max(...nodes.map((node) => node.anonymousMib))
+  const socketsMib = Math.max(...nodes.map((node) => node.socketsMib))
+  const totalMib = Math.max(residentMib, ...nodes.map((node) => node.totalMib))
   const died = nodes.filter(({ hasDied }) => hasDied).length
   const limit = image === undefined ? 'watched' : 'container'
-  printLine({ load, times, limit, boundMib: mib, residentMib, anonymousMib, died, figure })
+  const peaks = { residentMib, anonymousMib, socketsMib, totalMib }
+  printLine({ load, times, limit, boundMib: mib, ...peaks, died, figure })
   // A container does not charge a node for the pages of a program that others have loaded.
-  if (died > 0 || figure === 'none' || (image === undefined && residentMib > mib))
-    process.exitCode = 1
+  if (died > 0 || figure === 'none' || (image === undefined && totalMib > mib)) process.exitCode = 1
 }
 
 ok(image === undefined || process.env['DOCKER_HOST'], '--image needs DOCKER_HOST')

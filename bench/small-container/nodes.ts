@@ -27,8 +27,12 @@ export class WatchedNode {
   /** The peaks of resident memory, and of its part that is not the files of the program. */
   residentMib = 0
   anonymousMib = 0
+  /** The peaks of what waits in the kernel for its sockets, and of that with resident memory. */
+  socketsMib = 0
+  totalMib = 0
   hasDied = false
   log = ''
+  #residentNowMib = 0
   readonly id: number
   readonly port: number
   readonly tlsPort: number
@@ -73,8 +77,11 @@ export class WatchedNode {
     const running = { child, container, pid: image === undefined ? child.pid! : 0 }
     this.#running = running
     const timer = setInterval(() => this.#look(), 20)
+    // Reading the table of sockets takes milliseconds.
+    const slowTimer = setInterval(() => this.#lookAtSockets(), 250)
     child.once('exit', () => {
       clearInterval(timer)
+      clearInterval(slowTimer)
       this.hasDied ||= this.#running === running
     })
     while (!existsSync(ready)) {
@@ -91,10 +98,23 @@ export class WatchedNode {
       const status = readFileSync(file, 'latin1')
       const mibOf = (name: string) => Number.parseInt(status.split(name)[1] ?? '0', 10) >> 10
       this.residentMib = Math.max(this.residentMib, mibOf('VmHWM:'))
+      this.#residentNowMib = mibOf('VmRSS:')
       this.anonymousMib = Math.max(this.anonymousMib, mibOf('RssAnon:'))
     } catch {
       // The process has ended, or its id is not known yet.
     }
+  }
+
+  #lookAtSockets(): void {
+    let bytes = 0
+    for (const row of readFileSync('/proc/net/tcp', 'latin1').trim().split('\n').slice(1)) {
+      const [, local = '', , , queues = ''] = row.trim().split(/\s+/)
+      if (![this.port, this.tlsPort].includes(Number.parseInt(local.slice(-4), 16))) continue
+      for (const queue of queues.split(':')) bytes += Number.parseInt(queue, 16)
+    }
+    const mib = Math.round(bytes / 2 ** 20)
+    this.socketsMib = Math.max(this.socketsMib, mib)
+    this.totalMib = Math.max(this.totalMib, this.#residentNowMib + mib)
   }
 
   async kill(): Promise<void> {
