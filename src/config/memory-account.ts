@@ -19,6 +19,9 @@ export const UNIT_BYTES = {
 } as const
 export type Accumulating = keyof typeof UNIT_BYTES
 
+/** The kernel's memory for the files of a partition. It counts for a container, and no measurement has it. */
+const FILES_BYTES = 5 * KIB
+
 const OUTSIDE_HEAP: readonly Accumulating[] = [
   'max.connections',
   'ottla.storage.memory.max.bytes',
@@ -64,6 +67,7 @@ export interface AccountOptions {
   readonly heapBytes: () => number
   /** What buffers and caches take at most while the account is empty. */
   readonly buffersBytes: number
+  readonly isOnDisk: boolean
   readonly isSet: (kind: Accumulating) => boolean
 }
 
@@ -132,18 +136,24 @@ export class MemoryAccount {
 
   #roomsFor(kind: Accumulating, held: number): [inBound: number, inHeap: number] {
     const [bound, heap] = this.#usesAfterDropping()
-    const unitBytes = UNIT_BYTES[kind] * this.#weightOf(kind)
+    const heapUnitBytes = UNIT_BYTES[kind] * this.#weightOf(kind)
+    const unitBytes = heapUnitBytes + this.#kernelBytesOf(kind)
     const count = this.countOf(kind)
-    const roomIn = ({ used, max }: Use) => {
-      const left = (max - used) / unitBytes
+    const roomIn = ({ used, max }: Use, bytes: number) => {
+      const left = (max - used) / bytes
       const within = (factor: number, own: number) => (factor * left - own) / (factor + 1)
       return Math.min(within(KIND_FACTOR, count), within(HOLDER_FACTOR, held))
     }
     const isFree = bound.max === Infinity || this.#options.isSet(kind)
+    const inReserve = (RESERVE * bound.max) / unitBytes - count
     return [
-      isFree ? Infinity : Math.max(roomIn(bound), (RESERVE * bound.max) / unitBytes - count),
-      OUTSIDE_HEAP.includes(kind) ? Infinity : roomIn(heap),
+      isFree ? Infinity : Math.max(roomIn(bound, unitBytes), inReserve),
+      OUTSIDE_HEAP.includes(kind) ? Infinity : roomIn(heap, heapUnitBytes),
     ]
+  }
+
+  #kernelBytesOf(kind: Accumulating): number {
+    return kind === 'ottla.partitions.per.broker.max' && this.#options.isOnDisk ? FILES_BYTES : 0
   }
 
   #weightOf(kind: Accumulating): number {
@@ -179,13 +189,15 @@ export class MemoryAccount {
     let { bytes: used, heapBytes } = this.#correction
     let presentBytes = used
     for (const [kind, { count }] of this.#meters) {
-      const bytes = count() * UNIT_BYTES[kind]
+      const units = count()
+      const kernelBytes = units * this.#kernelBytesOf(kind)
+      const bytes = units * UNIT_BYTES[kind] + kernelBytes
       const weighted = bytes * this.#weightOf(kind)
       const isCapped =
         weighted > MOST_OF_UNLIMITED * max && (kind === 'services' || this.#options.isSet(kind))
       presentBytes += bytes
       used += isCapped ? MOST_OF_UNLIMITED * max : weighted
-      if (!OUTSIDE_HEAP.includes(kind)) heapBytes += weighted
+      if (!OUTSIDE_HEAP.includes(kind)) heapBytes += weighted - kernelBytes
     }
     if (max < Infinity) {
       const share = (max - presentBytes) / this.#options.buffersBytes

@@ -95,6 +95,7 @@ export class NodeMemory {
         boundBytes: this.bound?.bytes ?? Infinity,
         heapBytes: this.#heapBytes,
         buffersBytes: this.budgets.buffersBytes,
+        isOnDisk: this.#config.get('ottla.storage') !== 'memory',
         isSet: (kind) => this.#isSet(kind),
       }),
   )

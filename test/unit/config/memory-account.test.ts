@@ -10,11 +10,12 @@ const STORE = 'ottla.storage.memory.max.bytes'
 const KINDS = Object.keys(UNIT_BYTES).filter((kind) => kind !== 'services') as Accumulating[]
 const IDLE_MIB = 32
 
-function accountIn(mib: number, { heapMib = 4_096, set = [] as string[] } = {}) {
+function accountIn(mib: number, { heapMib = 4_096, set = [] as string[], isOnDisk = false } = {}) {
   const account = new MemoryAccount({
     boundBytes: mib * MIB,
     heapBytes: () => heapMib * MIB,
     buffersBytes: (mib * MIB) / 2,
+    isOnDisk,
     isSet: (kind) => set.includes(kind),
   })
   const hold = (kind: Accumulating, heldMib: number) =>
@@ -35,6 +36,13 @@ it.each(KINDS)('%s alone fills three quarters of the bound, and stops no other k
   expect(IDLE_MIB + mostMib).toBeGreaterThan(0.75 * 256)
   expect(IDLE_MIB + mostMib).toBeLessThan(0.85 * 256)
   expect(KINDS.filter((other) => roomMib(other) < 4)).toEqual([kind])
+})
+
+it('the files of partitions count, although no measurement has them', () => {
+  const { hold, roomMib, measure } = accountIn(256, { isOnDisk: true })
+  hold('ottla.partitions.per.broker.max', 130)
+  measure(IDLE_MIB + 130, { heap: 154 })
+  expect(roomMib('ottla.partitions.per.broker.max')).toBeLessThan(0)
 })
 
 it('each kind gets what the others leave', () => {
