@@ -16,6 +16,8 @@ import {
 } from './memory-budgets.ts'
 
 const MIN_DEFAULT_BYTES = 128 * MIB
+/** The most of the account for logs in memory. Their readers need the rest for copies. */
+const STORE_SHARE = 0.8
 const PARTITIONS = 'ottla.partitions.per.broker.max'
 const STORE_PERCENT = 'ottla.storage.memory.max.percent'
 
@@ -86,7 +88,8 @@ export class NodeMemory {
     // Without a container or a key, other programs share the machine.
     const isOwn = this.#setBytes !== undefined || this.machine?.containerBytes !== undefined
     if (!isOwn) return bytes / SHARE_OF_MACHINE
-    return this.#config.isSet(STORE_PERCENT) ? bytes : Math.min(accountBytesOf(boundBytes), GIB)
+    if (this.#config.isSet(STORE_PERCENT)) return bytes
+    return Math.min(STORE_SHARE * accountBytesOf(boundBytes), GIB)
   }
 
   readonly #account = once(

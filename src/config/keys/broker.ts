@@ -78,7 +78,7 @@ export const brokerOnlyKeys = {
     default: 50,
     min: 1,
     max: 100,
-    doc: 'Like ottla.storage.memory.max.bytes, as a percentage of the memory that is free when the broker starts, or of ottla.memory.bytes if that is lower. In a container below 2 GiB, the logs get all that is free, up to 1 GiB, unless this is set. The nodes of a cluster started with one command share it.',
+    doc: 'Like ottla.storage.memory.max.bytes, as a percentage of the memory that is free when the broker starts, or of ottla.memory.bytes if that is lower. In a container below 2 GiB, the logs get up to two thirds of it, unless this is set. The nodes of a cluster started with one command share it.',
   },
   'ottla.metrics.port': {
     type: 'int',

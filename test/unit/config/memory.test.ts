@@ -66,7 +66,7 @@ it('a buffer shrinks as the node fills, unless its key is set', () => {
 })
 
 it.each([
-  [512, {}, 398],
+  [512, {}, 318],
   [512, { 'ottla.storage.memory.max.percent': '25' }, 128],
   [undefined, {}, 512],
 ])('--memory with a service in %s MiB and with %j holds %i MiB', (mib, keys, storeMib) => {
