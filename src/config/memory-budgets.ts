@@ -6,8 +6,6 @@ export const MEMORY_KEY = 'ottla.memory.bytes'
 export const STORE_KEY = 'ottla.storage.memory.max.bytes'
 /** From this bound on, each key has the default of its row. */
 export const AMPLE_BYTES = 2 * GIB
-/** A node without a limit takes this share of the machine. */
-export const SHARE_OF_MACHINE = 0.75
 /** The pages of Node's own program, which all its processes share. */
 export const PROGRAM_BYTES = 48 * MIB
 /** What a node needs before it has a client, with the part of the program that is in use. */

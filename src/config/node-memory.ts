@@ -1,4 +1,5 @@
 import { once } from '../base/once.ts'
+import { SHARE_OF_MACHINE } from '../base/share-of-machine.ts'
 import type { CheckedConfig } from './consistency.ts'
 import { GIB, MIB } from './keys/row.ts'
 import { brokerKeyRows, isBrokerKey } from './keys.ts'
@@ -10,7 +11,6 @@ import {
   budgetsOf,
   IDLE_BYTES,
   MEMORY_KEY,
-  SHARE_OF_MACHINE,
   STORE_KEY,
   UNREAD_PER_FETCH_BYTE,
 } from './memory-budgets.ts'

@@ -27,10 +27,11 @@ export function limitMemory(disk: Disk, config: BrokerConfig): void {
   const { memory } = config
   const percentKey = 'ottla.storage.memory.max.percent'
   const nodeCount = config.isSet(percentKey) ? 1 : (memory.machine?.nodeCount ?? 1)
-  const boundBytes = config.isSet(MEMORY_KEY) ? config.get(MEMORY_KEY)! : Infinity
+  const boundBytes = config.isSet(MEMORY_KEY) ? config.get('ottla.memory.bytes')! : Infinity
   const usableBytes = Math.min(usableMemoryBytes() / nodeCount, boundBytes)
   disk.capacityBytes =
-    config.get(STORE_KEY) ?? Math.floor((usableBytes * config.get(percentKey)) / 100)
+    config.get('ottla.storage.memory.max.bytes') ??
+    Math.floor((usableBytes * config.get(percentKey)) / 100)
   // The logs refuse producers at their reserve, and the account keeps one already.
   disk.roomBytes = () =>
     memory.account.roomFor(STORE_KEY) + reserveBytesOf(config, disk.capacityBytes)

@@ -1,6 +1,6 @@
 import { freemem, totalmem } from 'node:os'
 import { once } from '../../base/once.ts'
-import { SHARE_OF_MACHINE } from '../../config/memory-budgets.ts'
+import { SHARE_OF_MACHINE } from '../../base/share-of-machine.ts'
 import { parentCgroupLimitBytes } from './parent-cgroup.ts'
 
 const limitOfParents = once(() =>
