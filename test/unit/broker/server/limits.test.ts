@@ -466,6 +466,8 @@ describe('request memory', () => {
       })
       const other = await connect()
       const stalled = await Promise.all(Array.from({ length: count }, () => connect()))
+      // A connection that is accepted while the clock runs gets its deadline late.
+      await until(() => server.connectionCount === count + 1)
       const beginning = produce(1, frameBytes).subarray(0, sentBytes)
       for (const client of stalled) client.send(beginning)
       await until(() => server.memory.isExhausted)
