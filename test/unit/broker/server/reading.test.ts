@@ -141,26 +141,28 @@ test('the requests of a throttled client take the memory of one read', async () 
   expect(memory.usedBytes).toBeLessThanOrEqual(128 * KIB)
 })
 
-test('a throttled client that leaves gives up its connection at once', async () => {
+test('a throttled client is read until it sends more, so that TCP shows its close', async () => {
   const { node, connect, pass } = await start()
   const client = connect(THROTTLED)
   await client.send(produce(1, 200 * KIB))
   await pass(100)
-  client.socket.end()
-  await pass(100)
-  expect([node.server.connectionCount, node.log]).toEqual([0, []])
+  let reads = 0
+  node.onRead = () => void reads++
+  for (let count = 0; count < 2; count++) await client.send(produce(1, 10)).then(() => pass(100))
+  expect(reads).toBe(1)
 })
 
 test('a producer with acks=0 is not closed for its wait behind slow uploads', async () => {
-  const { node, connect, connectMany, pass, started } = await start({ limitBytes: 64 * KIB })
+  const { node, memory, connect, connectMany, pass, started } = await start({ limitBytes: 4 * MIB })
   const client = connect()
   await client.send(produce(0, 10))
+  memory.charge(4 * MIB - 200 * KIB)
   const frame = produce(1, MIB)(0, 'test')
   const [slow] = connectMany(1)
   for (let at = 0; at < frame.length; at += 20 * KIB) {
     slow.socket.write([frame.subarray(at, at + 20 * KIB)])
     await pass(1_000)
-    if (at === 100 * KIB) void client.send(produce(0, 200 * KIB))
+    if (at === 300 * KIB) void client.send(produce(0, 200 * KIB))
   }
   expect(started(client)).toHaveLength(2)
   expect(node.log).toEqual([])
