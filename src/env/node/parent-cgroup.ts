@@ -8,9 +8,16 @@ const MOUNT = '/sys/fs/cgroup'
  */
 export function parentCgroupLimitBytes(root = ''): number {
   const groups = textOf(`${root}/proc/self/cgroup`)
-  const v1 = /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)$/m.exec(groups)?.[1]
+    .split('\n')
+    .map((line) => line.split(':'))
+  // The line of cgroup v2 names no controller.
+  const pathOf = (controller: string) =>
+    groups
+      .find(([, names]) => names?.split(',').includes(controller))
+      ?.slice(2)
+      .join(':')
+  const [v1, v2] = [pathOf('memory'), pathOf('')]
   if (v1 !== undefined) return limitInV1(`${root}${MOUNT}/memory`, v1)
-  const v2 = /^0::(.*)$/m.exec(groups)?.[1]
   return v2 === undefined ? Infinity : limitInV2(`${root}${MOUNT}`, v2)
 }
 
