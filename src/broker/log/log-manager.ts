@@ -87,7 +87,7 @@ export class LogManager {
       onOpened: (log) => this.#owned.add(log),
     })
     this.placement = new LogPlacement(options, directories)
-    this.tasks = new LogTasks(options, directories, () => this.applyRetention())
+    this.tasks = new LogTasks(options, directories, () => this.applyRetention(), producerIds)
     this.#missing = new MissingLogs(env, directories)
     this.#unsubscribe = config.onChange((changed) => {
       if (changed.has('cordoned.log.dirs')) this.#checkCordoned()

@@ -103,6 +103,7 @@ export class LogCheckpoints {
       isBeingCut: this.#truncator.cutOffset < Number.POSITIVE_INFINITY || undefined,
       stop: this.deferred.stop,
       knownEnd: knownEnd > bounds.recoveryPoint ? knownEnd : undefined,
+      idleBelow: Math.min(this.#parts.producers.idleBelow, this.#truncator.cutOffset) || undefined,
       compaction: compaction === NOT_COMPACTED ? undefined : compaction,
       deletedEpochs: deleted.length === 0 ? undefined : deleted,
       deletion,

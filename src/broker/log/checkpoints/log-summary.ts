@@ -34,6 +34,8 @@ export interface LogSummary {
   readonly stop?: UnsyncedStop | undefined
   /** An offset that the log has reached. Set while lost offsets lie above the recovery point. */
   readonly knownEnd?: number | undefined
+  /** See `ProducerState.idleBelow`. */
+  readonly idleBelow?: number | undefined
   readonly compaction?: CompactionBounds | undefined
   /** See `EpochIds.deleted`. */
   readonly deletedEpochs?: readonly EndedEpoch[] | undefined

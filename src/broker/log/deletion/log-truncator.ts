@@ -132,7 +132,8 @@ export class LogTruncator {
       start = snapshot
       break
     }
-    producers.takeOver(await replayProducers(segments, start, context, offset))
+    const idleBelow = Math.min(producers.idleBelow, offset)
+    producers.takeOver(await replayProducers(segments, start, context, offset, idleBelow))
   }
 
   async #removeAll(offset: number, history: RemoteHistory | undefined): Promise<void> {

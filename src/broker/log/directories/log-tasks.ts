@@ -5,9 +5,11 @@ import type { Timer } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import type { Log } from '../log.ts'
 import type { LogManagerOptions } from '../log-manager-options.ts'
+import type { ProducerIds } from '../producers/producer-ids.ts'
 import { Scrubber } from '../scrub/scrubber.ts'
 import type { LogDirectory } from './log-directory.ts'
 
+const IDLE_IDS_MS = 30_000
 const SPACE_CHECK_MS = 2_000
 /** The syncs that a start has deferred wait this long, so that its first clients have the disk. */
 const DEFERRED_SYNCS_MS = 5_000
@@ -28,6 +30,7 @@ export class LogTasks {
   readonly #options: LogManagerOptions
   readonly #directories: readonly LogDirectory[]
   readonly #applyRetention: () => Promise<unknown>
+  readonly #producerIds: ProducerIds
   readonly #timers = new Set<Timer>()
   /** The run of retention that a lack of space has started. */
   #freeing: Promise<unknown> | undefined
@@ -39,10 +42,12 @@ export class LogTasks {
     options: LogManagerOptions,
     directories: readonly LogDirectory[],
     applyRetention: () => Promise<unknown>,
+    producerIds: ProducerIds,
   ) {
     this.#options = options
     this.#directories = directories
     this.#applyRetention = applyRetention
+    this.#producerIds = producerIds
     for (const directory of directories) {
       const logs = () => this.#logsOf(directory)
       this.scrubbers.set(directory, new Scrubber(options.env, options.config, directory.path, logs))
@@ -78,6 +83,8 @@ export class LogTasks {
     }
     const expiryMs = () => config.get('producer.id.expiration.check.interval.ms')
     this.#every(expiryMs, () => this.#expireProducers())
+    const idleMs = () => coalescedMs(env.clock, IDLE_IDS_MS)
+    this.#every(idleMs, () => this.#producerIds.noteIdle(env.clock.now()))
     for (const scrubber of this.scrubbers.values()) scrubber.start()
     this.#unsubscribe = config.onChange(() => {
       for (const scrubber of this.scrubbers.values()) scrubber.schedule()

@@ -4,8 +4,18 @@ import type { ProducerState } from './producer-state.ts'
 /** After this time no default client repeats a batch: librdkafka's message.timeout.ms is longest. */
 export const RETRY_HORIZON_MS = 330_000
 const SWEEP_MS = 10_000
+/** Ids that no leader has admitted here make the node look at its memory after each such step. */
+export const ID_STEP = 4_096
 export const NO_ROOM_FOR_IDS =
   'new producer ids are refused: the memory of the node is used up. Ids make room once they are idle for six minutes; reuse producers, or raise ottla.memory.bytes'
+
+/**
+ * Returns when a producer counts as seen whose batch arrived at `ms` or earlier. An old batch makes it
+ * idle, but does not let it expire sooner.
+ */
+export function seenMsOf(ms: number, nowMs: number): number {
+  return Math.max(nowMs - RETRY_HORIZON_MS, Math.min(ms, nowMs))
+}
 
 /** A limit that follows from the node's memory. No id is dropped for it that may still retry. */
 export interface MemoryForIds {
@@ -29,6 +39,7 @@ export class ProducerIds {
 
   readonly #memory: MemoryForIds | undefined
   #sweptMs = Number.NEGATIVE_INFINITY
+  #sweptCount = 0
   #warnedMs = Number.NEGATIVE_INFINITY
 
   constructor(maxPerLog: number, max: number, memory?: MemoryForIds) {
@@ -46,8 +57,18 @@ export class ProducerIds {
     const { size, countedSize } = producers
     if (countedSize === undefined || size === countedSize) return
     this.#logs.add(producers)
+    const steps = Math.floor(this.#count / ID_STEP)
     this.#limitTo(this.#maxPerLog, producers)
     if (this.#count > this.#limit) this.#makeRoom()
+    // The question makes a memory that is short call `dropIdle`.
+    if (Math.floor(this.#count / ID_STEP) > steps) this.#memory?.roomFor(0)
+  }
+
+  /** Limits a state that is being replayed. Its segments may have far more ids than the node ever held. */
+  limitReplayed(producers: ProducerState, nowMs: number): void {
+    // Several logs are replayed at once.
+    const isShort = (this.#memory?.roomFor(0) ?? Infinity) < 8 * producers.size
+    if (isShort) producers.noteIdle(nowMs - RETRY_HORIZON_MS, true)
   }
 
   get count(): number {
@@ -69,16 +90,23 @@ export class ProducerIds {
     return false
   }
 
+  /** Notes in each log which batches can no longer be retried, for its next checkpoint. */
+  noteIdle(nowMs: number): void {
+    for (const producers of this.#logs) producers.noteIdle(nowMs - RETRY_HORIZON_MS, false)
+  }
+
   /** Drops the ids that can no longer retry, by the times at which this node has last seen them. */
   dropIdle(): void {
     const clock = this.#memory?.clock
-    if (clock === undefined || clock.monotonicMs() - this.#sweptMs < SWEEP_MS) return
-    this.#sweptMs = clock.monotonicMs()
+    if (clock === undefined) return
+    const hasGrown = this.#count > this.#sweptCount * (9 / 8)
+    if (!hasGrown && clock.monotonicMs() - this.#sweptMs < SWEEP_MS) return
     for (const producers of this.#logs) {
-      for (const entry of producers.idleSince(clock.now() - RETRY_HORIZON_MS))
-        producers.remove(entry)
+      producers.noteIdle(clock.now() - RETRY_HORIZON_MS, true)
       this.#limitTo(this.#maxPerLog, producers)
     }
+    this.#sweptMs = clock.monotonicMs()
+    this.#sweptCount = this.#count
   }
 
   /** Stops counting the producers of a log. Must be called when the log has closed. */

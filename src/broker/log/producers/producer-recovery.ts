@@ -45,7 +45,9 @@ export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
   const hasHoles = holes.some(({ to }) => to >= checkedFrom)
   const replayedFrom = Math.max(checkedFrom, hasHoles ? hints.recoveryPoint : 0)
   const keptBelow = hasHoles || areAbortsAsSummed(log) ? hints.recoveryPoint : 0
-  const replay = (start?: ProducersAt) => replayProducers(segments, start, context, keptBelow)
+  const idleBelow = Math.min(hints.summary?.idleBelow ?? 0, logEndOffset)
+  const replay = (start?: ProducersAt) =>
+    replayProducers(segments, start, context, keptBelow, idleBelow)
   // A replay from a snapshot before the first segment would miss the batches in between.
   const firstOffset = log.firstSegment?.baseOffset ?? 0
   for (const offset of snapshots.offsets()) {

@@ -1,7 +1,9 @@
 import type { Disk } from '../../../env/env.ts'
+import { baseOffsetOf, isTransactional } from '../../../records/batch.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segments/segment.ts'
 import { forEachBatchOf } from '../segments/segment-batches.ts'
+import { ID_STEP, seenMsOf } from './producer-ids.ts'
 import { ProducerState } from './producer-state.ts'
 import { TransactionIndex } from './transaction-index.ts'
 
@@ -40,18 +42,21 @@ export async function rebuildLastIndex(
 /**
  * Replays the batches of the segments from `start` on, or from the first batch. Returns the
  * producer state, and rebuilds the transaction indexes of these segments; entries below `start` are
- * kept (see `canReplayFrom`), and so are those below `keptUpTo`.
+ * kept (see `canReplayFrom`), and so are those below `keptUpTo`. `idleBelow` is what
+ * `ProducerState.idleBelow` has been for these batches.
  */
 export async function replayProducers(
   segments: readonly Segment[],
   start: ProducersAt | undefined,
   context: LogContext,
   keptUpTo = 0,
+  idleBelow = 0,
 ): Promise<ProducerState> {
   const producers = start?.producers ?? new ProducerState()
   const from = start?.offset ?? 0
-  // Producers count as active now, since the timestamps of their batches can be arbitrary.
   const nowMs = context.env.clock.now()
+  let nextLookSize = producers.size + ID_STEP
+  producers.idleBelow = idleBelow
   for (const [index, segment] of segments.entries()) {
     const next = segments[index + 1]
     if (!segment.exists || (next !== undefined && next.baseOffset <= from)) continue
@@ -61,8 +66,14 @@ export async function replayProducers(
     const transactions =
       known?.copyBelow(keptBelow) ?? new TransactionIndex(segment.baseOffset, undefined, true)
     await forEachBatchOf(segment, context, from, (bytes, at) => {
-      const ended = producers.update(bytes, at, nowMs)
+      // The timestamps of batches can be arbitrary, so only the node's own times count.
+      const arrivedMs = baseOffsetOf(bytes, at) < idleBelow ? 0 : segment.appendedMs
+      const seenMs = isTransactional(bytes, at) ? nowMs : seenMsOf(arrivedMs, nowMs)
+      const ended = producers.update(bytes, at, seenMs)
       if (ended?.committed === false && ended.lastOffset >= keptBelow) transactions.append(ended)
+      if (producers.size < nextLookSize) return
+      context.producerIds.limitReplayed(producers, nowMs)
+      nextLookSize = producers.size * (9 / 8) + ID_STEP
     })
     segment.transactionIndex = transactions
     segment.isReplayed = true

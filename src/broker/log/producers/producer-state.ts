@@ -40,8 +40,8 @@ export class ProducerEntry {
   /** Largest timestamp of the last batch or marker. */
   lastTimestampMs = -1
   /**
-   * When the broker last received or replayed a batch of this producer. Unlike timestamps, it is
-   * not up to the client.
+   * When the broker last received a batch of this producer, as far as it knows. Unlike timestamps,
+   * it is not up to the client.
    */
   seenMs = -1
   /** The last batches of `epoch`, oldest first. */
@@ -137,6 +137,8 @@ export class ProducerState {
   #hasSeenTransactions = false
   /** Number of producers that `ProducerIds` has counted; undefined once the log has closed. */
   countedSize: number | undefined = 0
+  /** The batches below this offset arrived too long ago to be retried; see `noteIdle`. */
+  idleBelow = 0
 
   get size(): number {
     return this.#entries.size
@@ -152,6 +154,7 @@ export class ProducerState {
     this.#openTransactions = other.#openTransactions
     this.#ended = other.#ended
     this.#hasSeenTransactions = other.#hasSeenTransactions
+    this.idleBelow = other.idleBelow
   }
 
   /**
@@ -353,15 +356,16 @@ export class ProducerState {
     for (const entry of idle.slice(0, surplus)) this.#entries.delete(entry.producerId)
   }
 
-  /** Returns the producers without an open transaction that the broker has not seen since `ms`. */
-  idleSince(ms: number): ProducerEntry[] {
-    const isIdle = (entry: ProducerEntry) =>
-      entry.transactionStart === NO_OFFSET && entry.seenMs < ms
-    return [...this.#entries.values()].filter(isIdle)
-  }
-
-  remove({ producerId }: ProducerEntry): void {
-    this.#entries.delete(producerId)
+  /**
+   * Raises `idleBelow` past the producers without an open transaction that the broker has not seen
+   * since `ms`, and removes them if asked to.
+   */
+  noteIdle(ms: number, removes: boolean): void {
+    for (const { producerId, transactionStart, seenMs, batches } of this.#entries.values()) {
+      if (transactionStart !== NO_OFFSET || seenMs > ms) continue
+      this.idleBelow = Math.max(this.idleBelow, (batches.at(-1)?.lastOffset ?? -1) + 1)
+      if (removes) this.#entries.delete(producerId)
+    }
   }
 
   lastBatches(): Map<number, LastBatch> {

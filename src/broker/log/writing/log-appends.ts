@@ -9,6 +9,7 @@ import {
   lastOffsetDeltaOf,
   lastOffsetOf,
   leaderEpochOf,
+  maxTimestampOf,
   NO_PRODUCER_ID,
   producerEpochOf,
   producerIdOf,
@@ -22,7 +23,7 @@ import { reusesSequence } from '../keys/client-batches.ts'
 import type { IndexLifecycle } from '../keys/index-lifecycle.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { LogState } from '../log-state.ts'
-import { NO_ROOM_FOR_IDS } from '../producers/producer-ids.ts'
+import { NO_ROOM_FOR_IDS, seenMsOf } from '../producers/producer-ids.ts'
 import { knownEndOf, type LogHints } from '../recovery/recovery-options.ts'
 import { type Admission, type AppendRules, admit, admitAgain } from './append-check.ts'
 import {
@@ -44,6 +45,8 @@ export class LogAppends {
    */
   firstOpenGap = Number.POSITIVE_INFINITY
   readonly storeTimes: StoreTimes | undefined
+  /** For a follower: the leader has committed the batches below this offset without it. */
+  leaderHighWatermark = 0
   #gapCount = 0
   /** Reused for every append, so that the hot path allocates only its result. */
   readonly #rules: AppendRules
@@ -282,7 +285,11 @@ export class LogAppends {
     const segment = writer.put(batch, nowMs)
     epochs.assign(leaderEpochOf(batch, 0), baseOffset)
     if (producerIdOf(batch, 0) !== NO_PRODUCER_ID || isControl(batch, 0)) {
-      const ended = producers.update(batch, 0, nowMs)
+      // A follower that catches up has no time of its own for the batch.
+      const isOld =
+        baseOffset < this.leaderHighWatermark && !isOfClient && !isTransactional(batch, 0)
+      const seenMs = isOld ? seenMsOf(maxTimestampOf(batch, 0), nowMs) : nowMs
+      const ended = producers.update(batch, 0, seenMs)
       if (ended !== undefined) {
         if (!ended.committed) segment.transactionIndex?.append(ended)
         producers.forgetEndedBelow(this.#log.highWatermark)
