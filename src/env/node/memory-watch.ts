@@ -8,6 +8,8 @@ const LOOK_MS = 100
 /** Garbage is collected from this share of the bound or the heap on, after each growth by `STEP` of it. */
 const NEAR = 0.7
 const STEP = 1 / 24
+/** From this share of the bound on, the heap is compacted if it has gaps of that step. */
+const TIGHT = 0.95
 /** It is collected this often without growth, while it may be the reason for a refusal. */
 const DOUBT_MS = 10_000
 
@@ -46,12 +48,16 @@ function look(): void {
   const isNear = isResidentNear || used >= NEAR * maxHeapBytes
   lowHeapBytes = Math.min(lowHeapBytes, used)
   if (used >= NEAR * maxHeapBytes && used >= lowHeapBytes + STEP * maxHeapBytes) collectIfDue()
+  const isInDoubt = owner!.measured(anonymousBytes() - reusableBytes(), heapUse().used, isNear)
+  if (isInDoubt && performance.now() > collectedMs + DOUBT_MS) collectIfDue()
+}
+
+/** Returns the gaps between the lasting objects of the heap, which only new objects can use. */
+function reusableBytes(): number {
   const old = requireV8()
     .getHeapSpaceStatistics()
     .find(({ space_name: name }) => name === 'old_space')
-  const reusableBytes = old ? old.physical_space_size - old.space_used_size : 0
-  const isInDoubt = owner!.measured(anonymousBytes() - reusableBytes, heapUse().used, isNear)
-  if (isInDoubt && performance.now() > collectedMs + DOUBT_MS) collectIfDue()
+  return old ? old.physical_space_size - old.space_used_size : 0
 }
 
 /** Returns true if the resident memory is near the bound. */
@@ -84,7 +90,11 @@ function loadCollector(): () => void {
   const gc: unknown = process.getBuiltinModule('node:vm').runInNewContext('globalThis.gc')
   const trim = loadTrim()
   return () => {
-    if (typeof gc === 'function') gc()
+    if (typeof gc !== 'function') return
+    // From Node 22 on, this flavor closes the gaps and returns their pages. It takes longer.
+    const compacts = reusableBytes() > STEP * boundBytes && residentBytes() > TIGHT * boundBytes
+    if (compacts) gc({ type: 'major', execution: 'sync', flavor: 'last-resort' })
+    else gc()
     trim?.()
   }
 }

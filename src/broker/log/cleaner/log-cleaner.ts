@@ -39,6 +39,8 @@ export interface LogCleanerOptions {
   readonly startThread?: StartThread | undefined
 }
 
+/** The free memory that the thread needs: one that ends and the next take 20 MiB each. */
+const THREAD_BYTES = 64 * 1024 * 1024
 const MIN_WINDOW_BYTES = 16 * 1024
 /**
  * The time for which a log that failed comes last. It lets hundreds of other logs be tried, with a
@@ -292,6 +294,7 @@ export class LogCleaner {
     const { context, config } = this.#options
     const ioBytes = config.get('log.cleaner.io.buffer.size')
     const mayGoOn = () => !this.#stopped && log.isOpen
+    const thread = config.memory.account.freeBytes < THREAD_BYTES ? undefined : this.#thread
     return new Cleaning({
       context,
       log,
@@ -304,7 +307,7 @@ export class LogCleaner {
         windowBytes: Math.max(MIN_WINDOW_BYTES, Math.floor(ioBytes / 2)),
         bytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),
       },
-      runJob: this.#thread?.run ?? runBesides(context.env, mayGoOn),
+      runJob: thread?.run ?? runBesides(context.env, mayGoOn),
       isStopping: () => this.#stopped,
     })
   }
