@@ -101,11 +101,12 @@ export class MemoryAccount {
   /** By how much the latest measurements have exceeded the estimate. */
   readonly #errors: { readonly bytes: number; readonly heapBytes: number }[] = []
   #correction = { bytes: 0, heapBytes: 0 }
-  #shareOfBuffers = 1
+  #freeBytes: number
 
   constructor(options: AccountOptions) {
     this.#options = options
     this.#maxBytes = accountBytesOf(options.boundBytes)
+    this.#freeBytes = this.#maxBytes
     this.#maxHeapBytes = once(() => FULL_HEAP * (options.heapBytes() - IDLE_HEAP_BYTES))
   }
 
@@ -118,9 +119,15 @@ export class MemoryAccount {
     return this.#meters.get(kind)?.count() ?? 0
   }
 
+  /** What the account left when it was last asked or measured. It may be negative. */
+  get freeBytes(): number {
+    return this.#freeBytes
+  }
+
   /** The share of their budgets that buffers and caches may use. They get what the account leaves. */
   get shareOfBuffers(): number {
-    return this.#shareOfBuffers
+    if (this.#freeBytes >= this.#options.buffersBytes) return 1
+    return Math.max(MIN_SHARE_OF_BUFFERS, this.#freeBytes / this.#options.buffersBytes)
   }
 
   /** Returns the units that a kind may add, for a holder that has `held` of them. It may be negative. */
@@ -199,10 +206,7 @@ export class MemoryAccount {
       used += isCapped ? MOST_OF_UNLIMITED * max : weighted
       if (!OUTSIDE_HEAP.includes(kind)) heapBytes += weighted - kernelBytes
     }
-    if (max < Infinity) {
-      const share = (max - presentBytes) / this.#options.buffersBytes
-      this.#shareOfBuffers = Math.max(MIN_SHARE_OF_BUFFERS, Math.min(1, share))
-    }
+    this.#freeBytes = max - presentBytes
     return [
       { key: MEMORY_KEY, used, max },
       { key: '--max-old-space-size', used: heapBytes, max: this.#maxHeapBytes() },
@@ -218,7 +222,7 @@ export class MemoryAccount {
       if (!OUTSIDE_HEAP.includes(kind)) error.heapBytes -= bytes
     }
     // Buffers shrink before anything is refused. They are never all full at once.
-    const buffersBytes = (this.#shareOfBuffers * this.#options.buffersBytes) / 2
+    const buffersBytes = (this.shareOfBuffers * this.#options.buffersBytes) / 2
     if (error.bytes > 0) error.bytes = Math.max(0, error.bytes - buffersBytes)
     if (this.#errors.push(error) > MEASUREMENTS) this.#errors.shift()
     const least = (field: keyof typeof error) =>

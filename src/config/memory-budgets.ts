@@ -31,12 +31,12 @@ export type BufferKey = (typeof BUFFERS)[number][0]
 const [POOL, FETCH_SESSIONS] = [0.04, 0.08]
 const ALL_BUFFERS = BUFFERS.reduce((sum, [, share]) => sum + share, POOL + FETCH_SESSIONS)
 
-/** The shares of the most that the services may take, which is half of the bound. */
+/** The shares of the bound in the process of the services. The three of MQTT have theirs together. */
 const OF_SERVICES: readonly Share[] = [
-  ['ottla.webhooks.buffer.bytes', 0.1],
-  ['ottla.mqtt.sessions.max.bytes', 0.15],
-  ['ottla.mqtt.subscriptions.max.bytes', 0.15],
-  ['ottla.mqtt.retained.max.bytes', 0.15],
+  ['ottla.webhooks.buffer.bytes', 0.05],
+  ['ottla.mqtt.sessions.max.bytes', 1 / 3],
+  ['ottla.mqtt.subscriptions.max.bytes', 1 / 3],
+  ['ottla.mqtt.retained.max.bytes', 1 / 3],
 ]
 
 /** What a node does besides serving clients from a disk. */
@@ -59,7 +59,7 @@ export interface Budgets {
   /** For free buffers that are kept for reuse. */
   readonly poolBytes: number
   readonly fetchSessionsBytes: number
-  /** The most that a producer's batch may decompress to. */
+  /** What a producer's batch may decompress to, however full the node is. */
   readonly decompressedBytes: number
   /** The most threads that check batches. */
   readonly checkThreads: number
@@ -77,7 +77,7 @@ export function budgetsOf(bytes: number, { hasServices, storeBytes }: Duties): B
   if (storeBytes !== undefined) add(STORE_KEY, isAmple ? Infinity : storeBytes)
   if (hasServices) {
     add('ottla.services.memory.bytes', boundBytes / 2 + PROGRAM_BYTES)
-    for (const [key, share] of OF_SERVICES) add(key, (share * boundBytes) / 2)
+    for (const [key, share] of OF_SERVICES) add(key, share * boundBytes)
   }
   return {
     keys,

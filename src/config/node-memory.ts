@@ -18,6 +18,7 @@ import {
 const MIN_DEFAULT_BYTES = 128 * MIB
 /** The most of the account for logs in memory. Their readers need the rest for copies. */
 const STORE_SHARE = 0.8
+const DECOMPRESSED_UNIT_BYTES = 2.5
 const PARTITIONS = 'ottla.partitions.per.broker.max'
 const STORE_PERCENT = 'ottla.storage.memory.max.percent'
 
@@ -129,6 +130,28 @@ export class NodeMemory {
 
   bufferBytes(key: BufferKey): number {
     return Math.floor(this.shareOf(key) * this.#config.get(key))
+  }
+
+  /**
+   * The limit on the memory for requests, or a negative number without one. A slow upload holds its
+   * memory for long, so requests also get what is free beyond all buffers.
+   */
+  get requestBytes(): number {
+    const key = 'queued.max.request.bytes'
+    const bytes = this.bufferBytes(key)
+    const { buffersBytes, keys } = this.budgets
+    const spareBytes = this.account.freeBytes - buffersBytes
+    if (!(spareBytes > 0) || bytes < 0 || this.#config.isSet(key)) return bytes
+    const usual = Number(brokerKeyRows.get(key)?.default)
+    return Math.min(usual, bytes + Math.floor(spareBytes / keys.get(key)!.unitBytes))
+  }
+
+  /** The most that a producer's batch may decompress to. Each thread that checks one copies it. */
+  get decompressedBytes(): number {
+    const { decompressedBytes, checkThreads } = this.budgets
+    if (decompressedBytes === Infinity) return Infinity
+    const inFree = this.account.freeBytes / DECOMPRESSED_UNIT_BYTES / Math.max(1, checkThreads)
+    return Math.max(decompressedBytes, Math.floor(inFree))
   }
 
   /** The limit on the responses that clients have not read, which include those to fetches. */

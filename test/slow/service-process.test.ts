@@ -33,7 +33,9 @@ async function startNode({ onTestFinished }: TestContext, ...more: string[]) {
   const settings = [
     'listeners=PLAINTEXT://127.0.0.1:0',
     ...['http', 'mqtt', 'schema.registry', 'metrics'].map((name) => `ottla.${name}.port=0`),
-    'ottla.services.memory.bytes=300000000',
+    ...(more.join().includes('ottla.memory.bytes')
+      ? []
+      : ['ottla.services.memory.bytes=300000000']),
   ]
   const node = new OttlaProcess(
     ['serve', '--memory', ...options, ...settings.map((each) => `--set=${each}`), ...more],
@@ -75,6 +77,17 @@ const ENDINGS = {
 
 // The tests spend their time waiting.
 describe.skipIf(process.platform !== 'linux').concurrent('the process of the services', () => {
+  it('may take more than half of a small node that leaves it free, but not all', async (test) => {
+    const { node, metric, run } = await startNode(test, `--set=ottla.memory.bytes=${2 ** 29}`)
+    const hold = (mb: number) => run(`(globalThis.all ??= []).push(Buffer.alloc(${mb}e6, 1))`)
+    hold(290)
+    const residentMib = async () => (await metric('ottla_services_resident_memory_bytes')) / 2 ** 20
+    await test.expect.poll(residentMib, { timeout: 20_000 }).toBeGreaterThan(330)
+    test.expect(await metric('ottla_services_restarts_total')).toBe(0)
+    hold(200)
+    await node.prints(/took more memory than ottla.services.memory.bytes=[45]\d{8}/)
+  })
+
   it('is started again on the same ports, with all that it has acknowledged', async (test) => {
     const { node, ready, pid, readiness, metric, run } = await startNode(test)
     const session = { clientId: 'reader', keep: 600 }

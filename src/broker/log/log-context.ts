@@ -80,7 +80,9 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
     sealedSyncs: new SerialQueue(),
     unwrittenBytes: 0,
     decompressionLimits: limits.decompression ?? DEFAULT_DECOMPRESSION_LIMITS,
-    maxProducedBytes: limits.maxProducedBytes ?? Number.POSITIVE_INFINITY,
+    get maxProducedBytes() {
+      return limits.maxProducedBytes ?? Number.POSITIVE_INFINITY
+    },
     validatesCompressed: limits.validatesCompressed ?? true,
     keepsStoreTimes: limits.keepsStoreTimes ?? false,
     producerIds: new ProducerIds(

@@ -55,6 +55,7 @@ export class LogManager {
     this.#loader = new LogLoader(options, directories)
     const { memory } = config
     const ids = 'ottla.producer.ids.max'
+    const isDecompressionSet = config.isSet('ottla.decompression.max.bytes')
     this.#context = makeContext(env, {
       maxOpenFiles: config.get('ottla.log.open.files.max') ?? undefined,
       get maxIndexBytes() {
@@ -63,9 +64,9 @@ export class LogManager {
       maxProducerIdsPerLog: config.get('ottla.producer.ids.per.partition.max'),
       maxProducerIds: config.get(ids),
       roomForProducerIds: (held) => memory.account.roomFor(ids, held),
-      maxProducedBytes: config.isSet('ottla.decompression.max.bytes')
-        ? Infinity
-        : memory.budgets.decompressedBytes,
+      get maxProducedBytes() {
+        return isDecompressionSet ? Infinity : memory.decompressedBytes
+      },
       onChecked: (sizeBytes) => this.#loader.checked(sizeBytes),
       validatesCompressed: config.get('ottla.compression.validation.enable'),
       keepsStoreTimes: config.get('ottla.eventhubs.port') !== null,

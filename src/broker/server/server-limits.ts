@@ -75,7 +75,7 @@ export function serverLimits(config: BrokerConfig, openFiles: number | undefined
 
 /** Returns the limit on the memory for requests that holds now. */
 export function requestMemoryBytes({ memory }: BrokerConfig): number {
-  const bytes = memory.bufferBytes('queued.max.request.bytes')
+  const bytes = memory.requestBytes
   return bytes < 0 ? Number.MAX_VALUE : bytes
 }
 

@@ -23,6 +23,9 @@ import { WatchedProcess } from './watched-process.ts'
 const STABLE_MS = 60_000
 const METRICS_TIMEOUT_MS = 2_000
 const CLOSE_TIMEOUT_MS = 30_000
+/** A full account may be exceeded a little, which must not end the services. */
+const MARGIN = 1.1
+const SERVICES_KEY = 'ottla.services.memory.bytes'
 const MIN_DEFAULT_MEMORY_BYTES = 512 * MIB
 
 interface Serving {
@@ -35,7 +38,7 @@ interface Serving {
 export class ServiceSupervisor {
   #urls: ServiceUrls = {}
   readonly #names: readonly Service['name'][]
-  readonly #maxMemoryBytes: number
+  readonly #maxMemoryBytes: () => number
   readonly #clock = new NodeClock()
   #serving: Serving | undefined
   #child: WatchedProcess
@@ -48,12 +51,17 @@ export class ServiceSupervisor {
   constructor(names: readonly Service['name'][], config: BrokerConfig) {
     this.#names = names
     const hostBytes = config.isSet(MEMORY_KEY) ? config.get(MEMORY_KEY)! : totalMemoryBytes()
-    this.#maxMemoryBytes =
-      config.get('ottla.services.memory.bytes') ??
-      Math.max(MIN_DEFAULT_MEMORY_BYTES, Math.floor(hostBytes / 2))
+    const keyBytes =
+      config.get(SERVICES_KEY) ?? Math.max(MIN_DEFAULT_MEMORY_BYTES, Math.floor(hostBytes / 2))
+    const { account } = config.memory
+    // In little memory, the process may also take what the node leaves of its account.
+    this.#maxMemoryBytes = () => {
+      const leftBytes = MARGIN * (account.freeBytes + account.countOf('services')) + PROGRAM_BYTES
+      const isFixed = leftBytes === Infinity || config.isSet(SERVICES_KEY)
+      return isFixed ? keyBytes : Math.max(keyBytes, Math.floor(leftBytes))
+    }
     this.#child = this.#spawn()
-    const ownBytes = () => Math.max(0, this.#child.use.residentBytes - PROGRAM_BYTES)
-    config.memory.account.meter('services', ownBytes)
+    account.meter('services', () => Math.max(0, this.#child.use.residentBytes - PROGRAM_BYTES))
   }
 
   /** Resolves when the services have opened their ports. Rejects like `startServices`. */

@@ -12,7 +12,7 @@ const HUNG_MS = 15_000
 
 export interface WatchedProcessOptions {
   readonly clock: Clock
-  readonly maxMemoryBytes: number
+  readonly maxMemoryBytes: () => number
   readonly functions: () => BrokerFunctions
   /** Called with each ping. */
   readonly tick: () => void
@@ -42,7 +42,7 @@ export class WatchedProcess {
     const { maxMemoryBytes, functions } = options
     this.#options = options
     this.calls = new Calls((message) => this.#child.tell(message), functions)
-    this.#child = startGuardedProcess('services-main.js', maxMemoryBytes, this.calls.heard)
+    this.#child = startGuardedProcess('services-main.js', maxMemoryBytes(), this.calls.heard)
     this.ended = this.#child.ended.then(({ isOutOfMemory, how, stderr }) => {
       this.#timer?.cancel()
       const reason = this.#whyKilled ?? (isOutOfMemory ? 'ran out of memory' : `ended with ${how}`)
@@ -93,7 +93,7 @@ export class WatchedProcess {
   }
 
   #check(): void {
-    const { maxMemoryBytes } = this.#options
+    const maxMemoryBytes = this.#options.maxMemoryBytes()
     this.#silentMs += PING_MS
     if (this.#silentMs > this.#maxSilentMs) {
       this.kill(`did not answer for ${this.#maxSilentMs / 1_000} s`)

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { describeBroker } from '../../../src/config/describe.ts'
 import { GIB, MIB } from '../../../src/config/keys/row.ts'
+import { memoryLimits } from '../../../src/gateways/mqtt/store/memory-limits.ts'
 
 function configIn(containerMib: number | undefined, keys = {}, more = {}, heapMib = 4_096) {
   const containerBytes = containerMib && containerMib * MIB
@@ -63,6 +64,34 @@ it('a buffer shrinks as the node fills, unless its key is set', () => {
   config.memory.account.limits()
   const sizes = [unset, set].map((key) => config.memory.bufferBytes(key))
   expect(sizes).toEqual([Math.floor(config.get(unset) / 4), 7 * MIB])
+})
+
+it('requests and decompression get what is free, and give it back as the node fills', () => {
+  const key = 'queued.max.request.bytes'
+  const [{ memory }, set] = [configIn(256), configIn(256, { [key]: `${MIB}` })]
+  const mibWith = (usedMib: number) => {
+    memory.account.meter('ottla.storage.memory.max.bytes', () => usedMib * MIB)
+    memory.account.limits()
+    return [memory.requestBytes >> 20, memory.decompressedBytes >> 20]
+  }
+  expect([0, 70, 170].map(mibWith)).toEqual([
+    [54, 70],
+    [9, 42],
+    [2, 32],
+  ])
+  expect([set.memory.requestBytes, configIn(2_048).memory.requestBytes]).toEqual([MIB, 256 * MIB])
+})
+
+it('sessions, subscriptions and retained messages of MQTT share one budget', () => {
+  const [sessions, retained] = ['ottla.mqtt.sessions.max.bytes', 'ottla.mqtt.retained.max.bytes']
+  const mibBeside = (retainedMib: number, containerMib = 384, keys = {}) => {
+    const config = configIn(containerMib, keys, { hasServices: true })
+    return memoryLimits(config, (key) => (key === retained ? retainedMib * MIB : 0))(sessions) / MIB
+  }
+  expect([0, 50, 128].map((mib) => mibBeside(mib))).toEqual([128, 78, 32])
+  expect([mibBeside(128, 384, { [sessions]: `${99 * MIB}` }), mibBeside(256, 2_048)]).toEqual([
+    99, 256,
+  ])
 })
 
 it.each([

@@ -8,6 +8,7 @@ import type { Groups } from './groups.ts'
 import type { Checkpoints } from './key-writer.ts'
 import type { Lease } from './lease.ts'
 import type { Losses, LossReason } from './losses.ts'
+import type { MemoryKey } from './memory-limits.ts'
 import type { MessageWriter } from './message-writer.ts'
 import type { Nodes } from './nodes.ts'
 import type { Receipts } from './receipts.ts'
@@ -25,8 +26,7 @@ export interface StoreContext {
   readonly limits: {
     readonly maxInFlight: number
     readonly maxExpirySeconds: number
-    readonly sessionsBytes: number
-    readonly subscriptionsBytes: number
+    readonly maxBytes: (key: MemoryKey) => number
   }
   readonly counts: { deliveries: number; subscriptions: number; subscriptionsBytes: number }
   readonly losses: Losses

@@ -213,11 +213,12 @@ export class Outbound implements CursorListener, Member {
     const { isPersistent, context } = this.#session
     const { limits, counts, table } = context
     const sizeBytes = bytesOf(filter)
-    if (counts.subscriptionsBytes + sizeBytes > limits.subscriptionsBytes) return false
-    if (this.#sizeBytes + sizeBytes > limits.subscriptionsBytes / 4) return false
+    const maxBytes = limits.maxBytes('ottla.mqtt.subscriptions.max.bytes')
+    if (counts.subscriptionsBytes + sizeBytes > maxBytes) return false
+    if (this.#sizeBytes + sizeBytes > maxBytes / 4) return false
     if (!isPersistent) return true
     const fits = this.#storedBytes + STORED_BYTES + filter.length <= MAX_STORED_BYTES
-    return fits && table.sizeBytes < limits.sessionsBytes
+    return fits && table.sizeBytes < limits.maxBytes('ottla.mqtt.sessions.max.bytes')
   }
 
   #change(filter: string): void {

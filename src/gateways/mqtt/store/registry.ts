@@ -147,7 +147,7 @@ export class Registry implements SessionOwner, Queues {
     const expirySeconds = Math.min(request.expirySeconds, limits.maxExpirySeconds)
     const will = request.will && storedWill(request.will)
     const isLarge = expirySeconds > 0 || will !== undefined
-    const isFull = table.sizeBytes >= limits.sessionsBytes
+    const isFull = table.sizeBytes >= limits.maxBytes('ottla.mqtt.sessions.max.bytes')
     if (isLarge && isFull && !table.ownRecordOf(name)?.expirySeconds) {
       const text = 'there is no room for more sessions (ottla.mqtt.sessions.max.bytes)'
       throw new Refusal(Reason.quotaExceeded, text)

@@ -54,7 +54,7 @@ export class Retained {
   readonly #run: string
   readonly #clock: Clock
   readonly #machineClock: Clock
-  readonly #maxBytes: number
+  readonly #maxBytes: () => number
   readonly #tree = new TopicTree<Copy>()
   readonly #expiring = new Set<Copy>()
   readonly #tombstones = new RecentValues<Copy>(Number.POSITIVE_INFINITY, MAX_TOMBSTONE_BYTES)
@@ -63,7 +63,13 @@ export class Retained {
   #reservedBytes = 0
   #sweptMs = Number.NEGATIVE_INFINITY
 
-  constructor(log: StateLog, run: string, clock: Clock, machineClock: Clock, maxBytes: number) {
+  constructor(
+    log: StateLog,
+    run: string,
+    clock: Clock,
+    machineClock: Clock,
+    maxBytes: () => number,
+  ) {
     this.#log = log
     this.#run = run
     this.#clock = clock
@@ -80,7 +86,7 @@ export class Retained {
   reserve(topic: string, record: MessageRecord): (() => void) | undefined {
     const replaced = this.#tree.get(topic)?.sizeBytes ?? 0
     const growth = record.value === null ? 0 : Math.max(0, bytesOf(topic, record) - replaced)
-    const isFull = () => this.sizeBytes + this.#reservedBytes + growth > this.#maxBytes
+    const isFull = () => this.sizeBytes + this.#reservedBytes + growth > this.#maxBytes()
     if (growth > 0 && isFull()) this.#sweep()
     if (growth > 0 && isFull()) return undefined
     this.#reservedBytes += growth
@@ -192,7 +198,7 @@ export class Retained {
   async #append(topic: string, record: ReturnType<typeof recordOfCopy>): Promise<void> {
     await this.#log.append(Kind.retained, topic, record)
     // Near the limit, the room of the message must stay reserved until this node has counted it.
-    if (this.sizeBytes + this.#reservedBytes > this.#maxBytes / 2) await this.#log.catchUp()
+    if (this.sizeBytes + this.#reservedBytes > this.#maxBytes() / 2) await this.#log.catchUp()
   }
 
   /** Writes a message again, or compaction would keep an older one that was stored after it. */

@@ -5,6 +5,7 @@ import type { List } from '../../../services/offers.ts'
 import type { Metric, ServiceContext } from '../../../services/service.ts'
 import type { Sessions } from '../model/sessions.ts'
 import { Routes } from '../routing/routes.ts'
+import type { MemoryKey } from './memory-limits.ts'
 import { Store } from './store.ts'
 
 /** Keeps the state of MQTT in topics of the cluster. It creates none before it is used. */
@@ -21,6 +22,10 @@ export function createSessions(
     if (!isClosed) store = new Store(context, client, routes, restored)
   }
   let store = new Store(context, client, routes, restored)
+  const useOf = (key: MemoryKey, used: number) => ({
+    ...limitUse(config, key, used),
+    max: store.context.limits.maxBytes(key),
+  })
   return {
     open: (request, link) => store.open(request, link),
     kafkaTopicsOf: (filter) => routes.kafkaTopicsOf(filter),
@@ -28,8 +33,8 @@ export function createSessions(
     restored,
     metrics: () => [...metricsOf(store), store.context.losses.metric()],
     limits: () => [
-      limitUse(config, 'ottla.mqtt.sessions.max.bytes', store.context.table.sizeBytes),
-      limitUse(config, 'ottla.mqtt.retained.max.bytes', store.context.retained.sizeBytes),
+      useOf('ottla.mqtt.sessions.max.bytes', store.context.table.sizeBytes),
+      useOf('ottla.mqtt.retained.max.bytes', store.context.retained.sizeBytes),
     ],
     close: () => {
       isClosed = true

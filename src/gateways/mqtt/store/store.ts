@@ -18,6 +18,7 @@ import { Checkpoints } from './key-writer.ts'
 import { Lease } from './lease.ts'
 import { listSessions } from './listing.ts'
 import { Losses } from './losses.ts'
+import { memoryLimits } from './memory-limits.ts'
 import { MessageWriter, refusalOf } from './message-writer.ts'
 import { Nodes } from './nodes.ts'
 import { Receipts } from './receipts.ts'
@@ -181,8 +182,13 @@ function contextOf(
   const log = new StateLog(client, env, onLoss)
   const nodes = new Nodes(config.get('node.id'), client, log)
   const table = new SessionTable(log, () => nodes.areUpgraded)
-  const retainedBytes = config.get('ottla.mqtt.retained.max.bytes')
-  const retained = new Retained(log, nodes.run, clock, machineClock, retainedBytes)
+  const counts = { deliveries: 0, subscriptions: 0, subscriptionsBytes: 0 }
+  const maxBytes = memoryLimits(config, (key) => {
+    if (key === 'ottla.mqtt.subscriptions.max.bytes') return counts.subscriptionsBytes
+    return (key === 'ottla.mqtt.sessions.max.bytes' ? table : retained).sizeBytes
+  })
+  const retainedBytes = () => maxBytes('ottla.mqtt.retained.max.bytes')
+  const retained: Retained = new Retained(log, nodes.run, clock, machineClock, retainedBytes)
   const partitions = new Partitions(client, routes.kafkaTopics)
   const lease = new Lease(machineClock, log, table, nodes)
   const writer = new Writer(client, partitions, routes.kafkaTopics, lease.beforeRequest)
@@ -198,10 +204,9 @@ function contextOf(
     limits: {
       maxInFlight: config.get('ottla.mqtt.max.in.flight'),
       maxExpirySeconds: config.get('ottla.mqtt.max.session.expiry.seconds') ?? FOR_EVER,
-      sessionsBytes: config.get('ottla.mqtt.sessions.max.bytes'),
-      subscriptionsBytes: config.get('ottla.mqtt.subscriptions.max.bytes'),
+      maxBytes,
     },
-    counts: { deliveries: 0, subscriptions: 0, subscriptionsBytes: 0 },
+    counts,
     routes,
     writer,
     lease,
