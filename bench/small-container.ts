@@ -1,19 +1,35 @@
 /**
- * npx tsx bench/small-container.ts [--mib 256] [--times 1,10] [--image NAME] [--short] [LOAD…]
+ * npx tsx bench/small-container.ts [--mib 256] [--times 1,10] [--image NAME | --cgroup FOLDER]
+ *   [--against COMMIT] [--short] [LOAD…]
  * Runs each load, and then all at once, and prints the peak of resident memory beside the bound.
  * `totalMib` adds what waits in the kernel for the sockets of clients, as a container does.
+ * `fullPercent` is the share of its bound that the node had at its first refusal.
+ *
  * With --image, which must have Node, each node runs in a container with that limit, on the engine
- * that DOCKER_HOST names. Otherwise it is told its bound, and only watched. Needs Linux and openssl.
- * Fails if a node dies, or is watched above its bound.
+ * that DOCKER_HOST names. With --cgroup, it runs in a new cgroup below that one. Otherwise it is told
+ * its bound, and only watched. Without --image, nodes run on Node 24. Needs Linux and openssl.
+ *
+ * --against first fills that release to 80 % of a cgroup, or until the pages of its program would no
+ * longer fit. This build must then take as much.
+ * Fails if a node dies, exceeds its bound, or refuses while it has less than 60 % of it.
  */
 
 import { ok } from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { parseArgs } from 'node:util'
+import { PROGRAM_BYTES } from '../src/config/memory-budgets.ts'
 import { printLine, temporaryFolder } from './measuring.ts'
+import { builtRelease } from './releases.ts'
+import * as fills from './small-container/fills.ts'
 import { eventually, Loads } from './small-container/loads.ts'
-import { type NodeOptions, planNodes, type WatchedNode } from './small-container/nodes.ts'
+import {
+  CHECKOUT,
+  type NodeOptions,
+  type Place,
+  planNodes,
+  type WatchedNode,
+} from './small-container/nodes.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -21,12 +37,15 @@ const { values, positionals } = parseArgs({
     mib: { type: 'string', default: '256' },
     times: { type: 'string' },
     image: { type: 'string' },
+    cgroup: { type: 'string' },
+    against: { type: 'string' },
     short: { type: 'boolean', default: false },
   },
 })
-const { image, short } = values
+const { image, cgroup, against, short } = values
 const mib = Number(values.mib)
 const SHORT_LOADS = ['consumers-tls', 'stalled-tls', 'producers', 'groups', 'producer-ids']
+const [CARRIED_SHARE, LEAST_FULL_PERCENT] = [0.8, 60]
 const SECONDS = short ? 2 : 5
 const [COPIED_MB, KEYS] = [1_000, 5_000_000]
 
@@ -43,7 +62,21 @@ interface Scenario extends NodeOptions {
   readonly unit: string
   /** True if the number of clients does not matter. */
   readonly isOnce?: boolean
+  /** True if the load adds one kind until the node refuses it. */
+  readonly isFill?: boolean
   run(run: Run): Promise<number>
+}
+
+/** Returns a load of at most so many steps, each of which adds `units`. */
+function filling(
+  unit: string,
+  step: fills.Step,
+  most: number,
+  units = 1,
+  connections = 4,
+): Scenario {
+  const run = async ({ first }: Run) => units * (await fills.fill(first, step, most, connections))
+  return { unit, isFill: true, isOnce: true, run }
 }
 
 /** Leaves the last node behind by a gigabyte. The result starts it, and waits until it is in sync. */
@@ -75,9 +108,9 @@ async function allAtOnce(run: Run): Promise<number> {
     first.consume(10 * times, false, seconds),
     first.stall(100 * times, true, seconds),
     first.produce(16 * times, seconds),
-    first.leaveProducerIds(500_000, 16),
+    fills.fill(first, fills.producer, 50_000, 16),
     first.compact(KEYS),
-    ...run.loads.slice(0, 2).map((loads) => loads.leaveGroups(50_000, 16)),
+    ...run.loads.slice(0, 2).map((loads) => fills.leaveGroups(loads, 50_000, 16)),
   ])
   const failovers = (await epochs()) - before
   await restart(run)
@@ -94,19 +127,26 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     hasSlowDisk: true,
     run: (it) => it.first.produce(16 * it.times, SECONDS),
   },
-  groups: { unit: 'groups', run: (it) => it.first.leaveGroups(50_000, 16 * it.times) },
-  'producer-ids': { unit: 'ids', run: (it) => it.first.leaveProducerIds(800_000, 16 * it.times) },
-  partitions: {
-    unit: 'partitions',
-    isOnce: true,
-    run: async ({ first }) => 48 + 50 * (await first.leaveTopics(300, 50, false)),
+  groups: {
+    unit: 'groups',
+    isFill: true,
+    run: (it) => fills.leaveGroups(it.first, 200_000, 16 * it.times),
   },
-  tests: {
-    unit: 'tests',
-    isInMemory: true,
-    isOnce: true,
-    run: (it) => it.first.leaveTopics(5_100, 3, true),
+  'producer-ids': {
+    unit: 'ids',
+    isFill: true,
+    run: async (it) => 10 * (await fills.fill(it.first, fills.producer, 90_000, 16 * it.times)),
   },
+  members: filling('members', fills.member, 100_000, 1, 32),
+  'transactional-ids': filling('ids', fills.transactionalId, 2_000 * mib, 1, 200),
+  connections: filling('connections', fills.connection(false), 10_000),
+  'connections-tls': filling('connections', fills.connection(true), 10_000),
+  partitions: filling('partitions', fills.topic(50, false), 400, 50),
+  tests: { ...filling('tests', fills.topic(3, true), 10_000), isInMemory: true },
+  logs: { ...filling('MB', fills.megabyte, 2_000), isInMemory: true },
+  mixed: filling('mixtures', fills.mixture, 10_000),
+  gzip: { unit: 'batches', run: (it) => it.first.decompress(4 * it.times) },
+  sessions: { unit: 'sessions', run: (it) => it.first.openSessions(250 * it.times) },
   store: {
     unit: 'MB',
     isInMemory: true,
@@ -122,42 +162,69 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     unit: 'groups',
     isOnce: true,
     async run(run) {
-      const groups = await run.first.leaveGroups(50_000, 16)
-      await Promise.all([run.first.leaveProducerIds(200_000, 16), run.first.produce(16, SECONDS)])
+      const groups = await fills.leaveGroups(run.first, 50_000, 16)
+      await Promise.all([
+        fills.fill(run.first, fills.producer, 20_000, 16),
+        run.first.produce(16, SECONDS),
+      ])
       await restart(run)
-      await run.first.leaveGroups(100, 1)
+      await fills.leaveGroups(run.first, 100, 1)
       return groups
     },
   },
   all: { unit: 'failovers', count: 3, run: allAtOnce },
 }
 
-async function measure(load: string, scenario: Scenario, times: number, folder: string) {
-  const nodes = await planNodes({ mib, image, folder }, scenario)
-  const loads = nodes.map((node) => new Loads(node, nodes.length, folder))
-  let figure = 'none'
+/** Runs a load, and returns its figure and the peaks of its nodes. */
+async function measure(scenario: Scenario, times: number, place: Place) {
+  const nodes = await planNodes(place, scenario)
+  const loads = nodes.map((node) => new Loads(node, nodes.length, place.folder))
+  const [{ cgroup: first }] = nodes as [WatchedNode]
+  let count: number | undefined
   try {
     await Promise.all(nodes.map((node) => node.start()))
     for (const each of loads.slice(0, 2)) await each.prepare(scenario.isInMemory ? 8 : undefined)
-    figure = `${await scenario.run({ nodes, loads, first: loads[0]!, times })} ${scenario.unit}`
+    count = await scenario.run({ nodes, loads, first: loads[0]!, times })
   } catch (error) {
     console.error(error, ...nodes.map(({ log }) => log.slice(-1_500)))
   } finally {
     await Promise.all(nodes.map((node) => node.kill()))
-    rmSync(`${folder}/data`, { recursive: true, force: true })
+    for (const node of nodes) node.cgroup?.remove()
+    rmSync(`${place.folder}/data`, { recursive: true, force: true })
   }
-  const residentMib = Math.max(...nodes.map((node) => node.residentMib))
-  const anonymousMib = Math.max(...nodes.map((node) => node.anonymousMib))
-  const socketsMib = Math.max(...nodes.map((node) => node.socketsMib))
-  const totalMib = Math.max(residentMib, ...nodes.map((node) => node.totalMib))
-  const died = nodes.filter(({ hasDied }) => hasDied).length
-  const limit = image === undefined ? 'watched' : 'container'
-  const peaks = { residentMib, anonymousMib, socketsMib, totalMib }
-  printLine({ load, times, limit, boundMib: mib, ...peaks, died, figure })
-  // A container does not charge a node for the pages of a program that others have loaded.
-  if (died > 0 || figure === 'none' || (image === undefined && totalMib > mib)) process.exitCode = 1
+  const peak = (of: (node: WatchedNode) => number) => Math.max(...nodes.map(of))
+  const refusedAtMib = Math.min(...nodes.map((node) => node.refusedAtMib ?? Infinity))
+  return {
+    limit: image ? 'container' : first ? `cgroup v${first.version}` : 'watched',
+    residentMib: peak((node) => node.residentMib),
+    anonymousMib: peak((node) => node.anonymousMib),
+    socketsMib: peak((node) => node.socketsMib),
+    totalMib: peak((node) => Math.max(node.residentMib, node.totalMib)),
+    pinnedMib: peak((node) => node.pinnedMib),
+    fullPercent: refusedAtMib < Infinity ? Math.round((100 * refusedAtMib) / mib) : undefined,
+    died: nodes.filter(({ hasDied }) => hasDied).length,
+    count,
+  }
 }
 
+async function check(load: string, scenario: Scenario, times: number, folder: string) {
+  const place = { mib, image, cgroup, folder, checkout: CHECKOUT, stopMib: Infinity }
+  const stopMib = Math.min(CARRIED_SHARE * mib, mib - PROGRAM_BYTES / 2 ** 20)
+  const release = against && { checkout: builtRelease(against), stopMib }
+  const carried = release ? (await measure(scenario, times, { ...place, ...release })).count : 0
+  const result = await measure(scenario, times, place)
+  const { count, limit, died, fullPercent = 100 } = result
+  const compared = release ? { carried } : {}
+  const head = { load, times, boundMib: mib }
+  printLine({ ...head, ...result, ...compared, unit: scenario.unit })
+  // Under a real limit the kernel takes back the pages of the program.
+  const isAbove = (limit === 'watched' ? result.totalMib : result.pinnedMib) > mib
+  const hasTakenEnough = count !== undefined && carried !== undefined && count >= carried
+  if (died > 0 || isAbove || !hasTakenEnough || fullPercent < LEAST_FULL_PERCENT)
+    process.exitCode = 1
+}
+
+ok(against === undefined || cgroup !== undefined, '--against needs --cgroup')
 ok(image === undefined || process.env['DOCKER_HOST'], '--image needs DOCKER_HOST')
 const folder = temporaryFolder('small')
 try {
@@ -166,13 +233,13 @@ try {
   execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...subject, ...files], {
     stdio: 'pipe',
   })
-  const names = positionals.length > 0 ? positionals : short ? SHORT_LOADS : Object.keys(SCENARIOS)
-  const factors = (values.times ?? (short ? '1' : '1,10')).split(',').map(Number)
+  const all = Object.keys(SCENARIOS).filter((name) => !against || SCENARIOS[name]?.isFill)
+  const names = positionals.length > 0 ? positionals : short ? SHORT_LOADS : all
+  const factors = (values.times ?? (short || against ? '1' : '1,10')).split(',').map(Number)
   for (const name of names) {
     const scenario = SCENARIOS[name]
     ok(scenario, `the loads are ${Object.keys(SCENARIOS).join(', ')}`)
-    for (const times of scenario.isOnce ? [1] : factors)
-      await measure(name, scenario, times, folder)
+    for (const times of scenario.isOnce ? [1] : factors) await check(name, scenario, times, folder)
   }
 } finally {
   rmSync(folder, { recursive: true, force: true })

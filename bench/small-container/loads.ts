@@ -5,8 +5,9 @@ import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import net from 'node:net'
 import tls from 'node:tls'
-import { ErrorCode } from '#protocol'
+import { HEADER_BYTES } from '../../src/records/batch.ts'
 import { buildBatch } from '../../src/records/build.ts'
+import { compressedAs } from '../../src/records/decompress.ts'
 import { BrokerClient } from '../../test/broker-client.ts'
 import { requestFrame } from '../../test/raw-client.ts'
 import { errorOfProduceResponse, produceFrame, recordBatch } from '../frames.ts'
@@ -15,7 +16,8 @@ import type { WatchedNode } from './nodes.ts'
 
 const MIB = 2 ** 20
 const PARTITIONS = 48
-const BATCH = recordBatch(1_000, 990)
+const GZIP = 1
+export const BATCH = recordBatch(1_000, 990)
 export const range = (length: number) => Array.from({ length }, (_, index) => index)
 
 /** Repeats an attempt until it succeeds. */
@@ -30,19 +32,19 @@ export async function eventually(what: string, attempt: () => Promise<unknown>):
 /** The loads on one node, in topics that it leads. */
 export class Loads {
   readonly topic: string
-  readonly #node: WatchedNode
+  readonly node: WatchedNode
   readonly #replicas: number[]
   readonly #folder: string
 
   constructor(node: WatchedNode, nodeCount: number, folder: string) {
-    this.#node = node
+    this.node = node
     this.topic = `events-${node.id}`
     this.#replicas = range(nodeCount).map((step) => (node.id + step) % nodeCount)
     this.#folder = folder
   }
 
   async with<Result>(use: (client: BrokerClient) => Promise<Result>): Promise<Result> {
-    const client = await BrokerClient.connect(this.#node.port)
+    const client = await BrokerClient.connect(this.node.port)
     return use(client).finally(() => client.close())
   }
 
@@ -79,18 +81,22 @@ export class Loads {
     })
   }
 
+  connect(isTls: boolean): net.Socket {
+    const { port, tlsPort } = this.node
+    const ca = isTls ? readFileSync(`${this.#folder}/key.pem`) : undefined
+    const socket = ca
+      ? tls.connect({ host: '127.0.0.1', port: tlsPort, ca })
+      : net.connect(port, '127.0.0.1')
+    return socket.on('error', () => undefined)
+  }
+
   /** Keeps requests in flight on a connection, which is opened again when the node closes it. */
   #exchange(isTls: boolean, begin: (socket: net.Socket) => void, heard?: Heard): () => void {
-    const { port, tlsPort } = this.#node
     let socket: net.Socket
     let isOver = false
     const open = () => {
       if (isOver) return
-      const ca = isTls ? readFileSync(`${this.#folder}/key.pem`) : undefined
-      socket = ca
-        ? tls.connect({ host: '127.0.0.1', port: tlsPort, ca })
-        : net.connect(port, '127.0.0.1')
-      socket.on('error', () => undefined).on('close', () => setTimeout(open, 100))
+      socket = this.connect(isTls).on('close', () => setTimeout(open, 100))
       if (heard !== undefined) readResponses(socket, heard)
       begin(socket)
     }
@@ -158,85 +164,50 @@ export class Loads {
 
   async #run(seconds: number, stops: (() => void)[], isDone: () => boolean): Promise<void> {
     await pause(1_000 * seconds)
-    await eventually('clients', async () => isDone() || this.#node.hasDied).finally(() =>
+    await eventually('clients', async () => isDone() || this.node.hasDied).finally(() =>
       stops.map((stop) => stop()),
     )
   }
 
-  /** Takes steps on several connections until they are refused. Returns how many were taken. */
-  async #fill(most: number, connections: number, step: Step): Promise<number> {
-    let [begun, taken, refused] = [0, 0, 0]
-    const fill = async (client: BrokerClient) => {
-      while (begun < most && refused < 100) (await step(client, begun++)) ? taken++ : refused++
-    }
-    await Promise.all(range(connections).map(() => this.with(fill)))
-    return taken
-  }
-
-  /** Resolves to whether the offsets were stored, or to undefined if another node coordinates. */
-  async commit(client: BrokerClient, groupId: string, name = this.topic, count = 12) {
-    const partitions = range(count).map((partitionIndex) => ({
-      partitionIndex,
-      committedOffset: 1,
-      committedMetadata: '',
+  /** Sends batches of gzip that decompress to 15 MB. Returns how many were taken. */
+  async decompress(connections: number): Promise<number> {
+    const records = range(15_000).map((index) => ({
+      key: Buffer.from(randomUUID().slice(0, 8)),
+      value: Buffer.alloc(990, `${index}`),
     }))
-    const { topics } = await client.send('OffsetCommit', 5, {
-      groupId,
-      topics: [{ name, partitions }],
-    })
-    const codes = topics[0]!.partitions.map(({ errorCode }) => errorCode)
-    const refusals: number[] = [
-      ErrorCode.GROUP_MAX_SIZE_REACHED,
-      ErrorCode.INVALID_COMMIT_OFFSET_SIZE,
-    ]
-    if (codes.some((code) => refusals.includes(code))) return false
-    return codes[0] === 0 || undefined
-  }
-
-  async #commitNew(client: BrokerClient, name?: string, count?: number): Promise<string | false> {
-    for (;;) {
-      const key = `app-${randomUUID()}`
-      const isStored = await this.commit(client, key, name, count)
-      if (isStored !== undefined) return isStored && key
-      await client.send('FindCoordinator', 2, { key, keyType: 0 })
+    const plain = buildBatch({ records, timestampMs: Date.now() })
+    const batch = compressedAs(GZIP, plain.subarray(HEADER_BYTES), plain, 6)
+    const send = async (client: BrokerClient) => {
+      for (const index of range(4)) ok(await this.write(client, this.topic, [index], batch))
     }
+    await Promise.all(range(connections).map(() => this.with(send)))
+    return 4 * connections
   }
 
-  /** Leaves groups of 12 offsets behind, after which the first one must still commit. */
-  async leaveGroups(most: number, connections: number): Promise<number> {
-    const first = await this.with((client) => this.#commitNew(client))
-    const count = await this.#fill(most, connections, (client) => this.#commitNew(client))
-    ok(first === false || (await this.with((client) => this.commit(client, first))) !== false)
-    return count
-  }
-
-  /** Uses each producer id once in each of ten partitions. Returns how many are kept. */
-  async leaveProducerIds(most: number, connections: number): Promise<number> {
-    const step: Step = (client, producerId) => {
-      const producer = { producerId, producerEpoch: 0, baseSequence: 0, timestampMs: Date.now() }
-      const batch = buildBatch({ records: [{ key: null, value: null }], ...producer })
-      return this.write(
-        client,
-        this.topic,
-        range(10).map((index) => 20 + index),
-        batch,
-      )
-    }
-    return 10 * (await this.#fill(most / 10, connections, step))
-  }
-
-  /** Creates topics with a record in each partition, and optionally a group. Returns the topics. */
-  leaveTopics(most: number, partitions: number, hasGroups: boolean): Promise<number> {
-    return this.#fill(most, 4, async (client) => {
-      const name = `test-${randomUUID()}`
-      if (!(await this.create(client, name, partitions, recordBatch(1, 100)))) return false
-      return !hasGroups || this.#commitNew(client, name, partitions)
+  /** Asks for fetch sessions of 1,000 partitions, which the node may deny. Returns those it keeps. */
+  openSessions(count: number): Promise<number> {
+    const [topic, partitionCount] = [`wide-${this.node.id}`, 1_000]
+    const partitions = range(partitionCount).map((partition) => ({
+      partition,
+      fetchOffset: 1,
+      partitionMaxBytes: MIB,
+    }))
+    const request = { maxWaitMs: 0, minBytes: 0, sessionEpoch: 0, topics: [{ topic, partitions }] }
+    return this.with(async (client) => {
+      ok(await this.create(client, topic, partitionCount, recordBatch(1, 10)))
+      const ids = new Set([0])
+      for (const _ of range(count)) {
+        const { errorCode, responses, sessionId } = await client.send('Fetch', 11, request)
+        ok(errorCode === 0 && responses[0]?.partitions.length === partitionCount)
+        ids.add(sessionId)
+      }
+      return ids.size - 1
     })
   }
 
   /** Writes each key once to a compacted topic, and waits for the log of a whole compaction. */
   compact(keyCount: number): Promise<number> {
-    const name = `keys-${this.#node.id}`
+    const name = `keys-${this.node.id}`
     const configs = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': 1 }
     const keyed = (keys: number[]) =>
       buildBatch({
@@ -255,10 +226,10 @@ export class Loads {
       await client.send('IncrementalAlterConfigs', 1, { resources })
       await pause(500)
       await eventually('a new segment', () => this.write(client, name, [0], keyed([0])))
-      const file = `${this.#folder}/data/${this.#node.id}/cleaner-offset-checkpoint`
+      const file = `${this.#folder}/data/${this.node.id}/cleaner-offset-checkpoint`
       await eventually(
         'the compaction',
-        async () => this.#node.hasDied || cleanedIn(file, name) >= keyCount,
+        async () => this.node.hasDied || cleanedIn(file, name) >= keyCount,
       )
       return keyCount
     })
@@ -271,7 +242,6 @@ export class Loads {
   }
 }
 
-type Step = (client: BrokerClient, index: number) => Promise<unknown>
 type Heard = (socket: net.Socket, head: Buffer, sizeBytes: number) => void
 
 function cleanedIn(file: string, topic: string): number {

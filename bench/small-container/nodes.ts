@@ -3,15 +3,22 @@ import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { node24 } from '../../compat-tests/runner/toolchains.ts'
 import { freePort } from '../../compat-tests/servers/readiness.ts'
 import { pause } from '../measuring.ts'
+import { Cgroup } from './cgroup.ts'
 
-const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url))
+export const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url))
 
 export interface Place {
   readonly mib: number
-  /** The image of the containers. Without one, nodes are processes that are told their bound. */
+  /** The image of the containers, or the parent of the cgroups. Without either, nodes are told their bound. */
   readonly image: string | undefined
+  readonly cgroup: string | undefined
+  /** The checkout whose build runs. */
+  readonly checkout: string
+  /** No more is added to a node once its anonymous memory and the kernel's have reached this. */
+  readonly stopMib: number
   /** Has the data, and `key.pem` with a key and a certificate for 127.0.0.1. */
   readonly folder: string
 }
@@ -30,9 +37,16 @@ export class WatchedNode {
   /** The peaks of what waits in the kernel for its sockets, and of that with resident memory. */
   socketsMib = 0
   totalMib = 0
+  /** The peak of what the kernel cannot take back: anonymous memory and sockets. */
+  pinnedMib = 0
+  /** Resident memory, and the kernel's if a cgroup tells it, at the first refusal. */
+  refusedAtMib: number | undefined
   hasDied = false
   log = ''
   #residentNowMib = 0
+  #anonymousNowMib = 0
+  #kernelNowMib = 0
+  readonly cgroup: Cgroup | undefined
   readonly id: number
   readonly port: number
   readonly tlsPort: number
@@ -46,6 +60,16 @@ export class WatchedNode {
     this.port = ports[0]!
     this.tlsPort = ports[1]!
     this.#words = words
+    this.cgroup = place.cgroup === undefined ? undefined : new Cgroup(place.cgroup, place.mib)
+  }
+
+  get isAtStop(): boolean {
+    return this.anonymousMib + this.#kernelNowMib >= this.#place.stopMib
+  }
+
+  noteRefusal(): void {
+    this.#look()
+    this.refusedAtMib ??= this.#residentNowMib + this.#kernelNowMib
   }
 
   async start(): Promise<void> {
@@ -55,20 +79,13 @@ export class WatchedNode {
     const words = [...this.#words, '--ready-file', ready]
     const limit = [`--memory=${mib}m`, `--memory-swap=${mib}m`, '--network=host', '--pull=never']
     const volumes = [`--volume=${CHECKOUT}:${CHECKOUT}:ro`, `--volume=${folder}:${folder}`]
-    const child =
-      image === undefined
-        ? spawn(process.execPath, [...words, '--set', `ottla.memory.bytes=${mib * 2 ** 20}`])
-        : spawn('docker', [
-            'run',
-            '--rm',
-            '--name',
-            container,
-            ...limit,
-            ...volumes,
-            image,
-            'node',
-            ...words,
-          ])
+    const docker = ['docker', 'run', '--rm', '--name', container, ...limit, ...volumes]
+    const [program = '', ...rest] = image
+      ? [...docker, image, 'node', ...words]
+      : this.cgroup
+        ? [...this.cgroup.prefix, node24().node, ...words]
+        : [node24().node, ...words, '--set', `ottla.memory.bytes=${mib * 2 ** 20}`]
+    const child = spawn(program, rest)
     for (const output of [child.stdout, child.stderr]) {
       output.on('data', (text) => {
         this.log = `${this.log}${text}`.slice(-200_000)
@@ -99,7 +116,8 @@ export class WatchedNode {
       const mibOf = (name: string) => Number.parseInt(status.split(name)[1] ?? '0', 10) >> 10
       this.residentMib = Math.max(this.residentMib, mibOf('VmHWM:'))
       this.#residentNowMib = mibOf('VmRSS:')
-      this.anonymousMib = Math.max(this.anonymousMib, mibOf('RssAnon:'))
+      this.#anonymousNowMib = mibOf('RssAnon:')
+      this.anonymousMib = Math.max(this.anonymousMib, this.#anonymousNowMib)
     } catch {
       // The process has ended, or its id is not known yet.
     }
@@ -113,8 +131,10 @@ export class WatchedNode {
       for (const queue of queues.split(':')) bytes += Number.parseInt(queue, 16)
     }
     const mib = Math.round(bytes / 2 ** 20)
+    this.#kernelNowMib = this.cgroup?.kernelMib ?? 0
     this.socketsMib = Math.max(this.socketsMib, mib)
     this.totalMib = Math.max(this.totalMib, this.#residentNowMib + mib)
+    this.pinnedMib = Math.max(this.pinnedMib, this.#anonymousNowMib + mib)
   }
 
   async kill(): Promise<void> {
@@ -147,11 +167,12 @@ export async function planNodes(place: Place, options: NodeOptions): Promise<Wat
       'ssl.keystore.type': 'PEM',
       'ssl.keystore.location': `${place.folder}/key.pem`,
       'log.cleaner.backoff.ms': 500,
+      'group.initial.rebalance.delay.ms': 0,
       ...(count > 1 ? ofCluster : {}),
     }
     return new WatchedNode(place, id, own, [
       ...(hasSlowDisk ? ['--require', `${CHECKOUT}bench/small-container/slow-disk.cjs`] : []),
-      ...[`${CHECKOUT}dist/main.js`, 'serve'],
+      ...[`${place.checkout}/dist/main.js`, 'serve'],
       ...(isInMemory ? ['--memory'] : ['--data-dir', `${place.folder}/data/${id}`]),
       ...Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]),
     ])
