@@ -449,7 +449,6 @@ export class Partition {
 
   /** Raises the high watermark to the leader's, but not beyond the end of this log. */
   followHighWatermark(leaderHighWatermark: number): void {
-    this.log.appends.leaderHighWatermark = leaderHighWatermark
     const offset = Math.min(leaderHighWatermark, this.log.logEndOffset)
     if (offset > this.highWatermark) this.#raiseHighWatermark(offset)
   }

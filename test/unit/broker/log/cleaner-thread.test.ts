@@ -16,12 +16,12 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const script = fileURLToPath(new URL('../../../../dist/cleaner-thread.js', import.meta.url))
 
-async function openCompacted(name: string, startCleaner: StartThread) {
+async function openCompacted(name: string, startCleaner: StartThread, keys = {}) {
   const env = testEnv(new NodeDisk())
   const directories = [join(folder, name)]
   const logs = await LogManager.open({
     env,
-    config: new BrokerConfig(),
+    config: BrokerConfig.of(keys),
     directories,
     nodeId: 1,
     startCleaner,
@@ -46,6 +46,15 @@ it('the compaction thread writes new segments, and the broker replaces the old o
   expect(log.sizeBytes).toBeLessThan(before / 2)
   const newest = new Map((await recordsIn(log)).map(({ key, value }) => [key, value]))
   expect([...newest.values()]).toEqual(['a', 'b', 'c'].map((key) => `${key.repeat(10)}29`))
+  await logs.close()
+})
+
+it('a node without the memory for the thread compacts without it', async () => {
+  const start = vi.fn(threadsOf(script))
+  const { logs, log } = await openCompacted('small', start, { 'ottla.memory.bytes': `${2 ** 27}` })
+  const before = log.sizeBytes
+  await logs.cleanOne()
+  expect([start.mock.calls.length, log.sizeBytes < before / 2]).toEqual([0, true])
   await logs.close()
 })
 

@@ -59,6 +59,20 @@ describe('replication', () => {
     expect((await expectEqual(cluster, 't')).length).toBeGreaterThan(10_000)
   })
 
+  it('only a follower that catches up takes the age of producer ids from their records', async () => {
+    const cluster = await created(1)
+    cluster.node(3).crash('process')
+    const old = batchOf(['a'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+    await cluster.finish(cluster.node(1).produceBatch('t', old, 0, 60_000), 'append', 90_000)
+    await cluster.finish(cluster.node(3).start(), 'start')
+    await cluster.until(() => cluster.isInSync('t'), 'the copy')
+    const kept = cluster.nodes.map(({ process }) => {
+      process.logs.producerIds.dropIdle()
+      return process.logs.producerIds.count
+    })
+    expect(kept).toEqual([1, 1, 0])
+  })
+
   it.each([
     ['with the next records', {}, 2],
     ['at once, if consumers may read from them', { 'replica.selector.class': RACK_AWARE }, 4],
