@@ -1,6 +1,5 @@
 // One account for all that accumulates in a node. Its use is estimated from counts, so that a deletion
 // makes room at once, and is corrected by measurements where the node has its process to itself.
-import { once } from '../base/once.ts'
 import { KIB, MIB } from './keys/row.ts'
 import { AMPLE_BYTES, MEMORY_KEY, PROGRAM_BYTES } from './memory-budgets.ts'
 
@@ -96,7 +95,6 @@ export class MemoryAccount {
   takeoverFactor: () => number = () => 1
   readonly #options: AccountOptions
   readonly #maxBytes: number
-  readonly #maxHeapBytes: () => number
   readonly #meters = new Map<Accumulating, Meter>()
   /** By how much the latest measurements have exceeded the estimate. */
   readonly #errors: { readonly bytes: number; readonly heapBytes: number }[] = []
@@ -107,7 +105,6 @@ export class MemoryAccount {
     this.#options = options
     this.#maxBytes = accountBytesOf(options.boundBytes)
     this.#freeBytes = this.#maxBytes
-    this.#maxHeapBytes = once(() => FULL_HEAP * (options.heapBytes() - IDLE_HEAP_BYTES))
   }
 
   /** Names the function that counts one kind, and one that frees some of it when memory is short. */
@@ -207,9 +204,10 @@ export class MemoryAccount {
       if (!OUTSIDE_HEAP.includes(kind)) heapBytes += weighted - kernelBytes
     }
     this.#freeBytes = max - presentBytes
+    const maxHeapBytes = FULL_HEAP * (this.#options.heapBytes() - IDLE_HEAP_BYTES)
     return [
       { key: MEMORY_KEY, used, max },
-      { key: '--max-old-space-size', used: heapBytes, max: this.#maxHeapBytes() },
+      { key: '--max-old-space-size', used: heapBytes, max: maxHeapBytes },
     ]
   }
 

@@ -18,6 +18,8 @@ import {
 const MIN_DEFAULT_BYTES = 128 * MIB
 /** The most of the account for logs in memory. Their readers need the rest for copies. */
 const STORE_SHARE = 0.8
+/** They may always have this share of the bound, if the account is that large. */
+const MIN_STORE_SHARE = 0.5
 const DECOMPRESSED_UNIT_BYTES = 2.5
 const PARTITIONS = 'ottla.partitions.per.broker.max'
 const STORE_PERCENT = 'ottla.storage.memory.max.percent'
@@ -90,7 +92,11 @@ export class NodeMemory {
     const isOwn = this.#setBytes !== undefined || this.machine?.containerBytes !== undefined
     if (!isOwn) return bytes / SHARE_OF_MACHINE
     if (this.#config.isSet(STORE_PERCENT)) return bytes
-    return Math.min(STORE_SHARE * accountBytesOf(boundBytes), GIB)
+    const mostBytes = Math.max(
+      STORE_SHARE * accountBytesOf(boundBytes),
+      boundBytes * MIN_STORE_SHARE,
+    )
+    return Math.min(mostBytes, accountBytesOf(boundBytes), GIB)
   }
 
   readonly #account = once(

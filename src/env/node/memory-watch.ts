@@ -1,7 +1,7 @@
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { requireV8 } from '../../base/packages.ts'
 import { loadTrim } from './freed-memory.ts'
-import { heapUse, oldSpaceLimit } from './heap-use.ts'
+import { heapUse, oldSpaceLimit, raiseOldSpaceLimit } from './heap-use.ts'
 import { anonymousBytes, residentBytes } from './resident-memory.ts'
 
 const LOOK_MS = 100
@@ -10,6 +10,8 @@ const NEAR = 0.7
 const STEP = 1 / 24
 /** From this share of the bound on, the heap is compacted if it has gaps of that step. */
 const TIGHT = 0.95
+/** The share of the bound that the heap may take. The bound is then used up before the heap. */
+const HEAP_SHARE = 0.9
 /** It is collected this often without growth, while it may be the reason for a refusal. */
 const DOUBT_MS = 10_000
 
@@ -21,7 +23,8 @@ export interface MemoryOwner {
 }
 
 let owner: MemoryOwner | undefined
-let [boundBytes, maxHeapBytes] = [0, 0]
+let boundBytes = 0
+let hasRaisedHeap = false
 /** The least resident memory and the least heap since the last collection. */
 let [lowBytes, lowHeapBytes] = [0, 0]
 let [collectedMs, nextMs] = [0, 0]
@@ -42,9 +45,14 @@ export function keepMemoryWithin(next: MemoryOwner): void {
 
 function look(): void {
   boundBytes = owner!.boundBytes()
-  maxHeapBytes ||= oldSpaceLimit()
   const isResidentNear = lookAtResident()
   const { used } = heapUse()
+  // This waits until it is needed, since koffi takes memory.
+  if (!hasRaisedHeap && used > oldSpaceLimit() / 2) {
+    hasRaisedHeap = true
+    raiseOldSpaceLimit(HEAP_SHARE * boundBytes)
+  }
+  const maxHeapBytes = oldSpaceLimit()
   const isNear = isResidentNear || used >= NEAR * maxHeapBytes
   lowHeapBytes = Math.min(lowHeapBytes, used)
   if (used >= NEAR * maxHeapBytes && used >= lowHeapBytes + STEP * maxHeapBytes) collectIfDue()

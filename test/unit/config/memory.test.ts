@@ -96,6 +96,7 @@ it('sessions, subscriptions and retained messages of MQTT share one budget', () 
 
 it.each([
   [512, {}, 318],
+  [128, {}, 48],
   [512, { 'ottla.storage.memory.max.percent': '25' }, 128],
   [undefined, {}, 512],
 ])('--memory with a service in %s MiB and with %j holds %i MiB', (mib, keys, storeMib) => {
