@@ -30,7 +30,11 @@ export async function fill(loads: Loads, step: Step, most: number, connections: 
       else if (refused++ === 0) node.noteRefusal()
     }
   }
-  await Promise.all(range(connections).map(() => loads.with(takeSteps)))
+  await Promise.all(range(connections).map(() => loads.with(takeSteps))).catch(async (error) => {
+    // A release has carried what it took before it died. Its connections close before it has ended.
+    await pause(2_000)
+    if (!node.hasDied) throw error
+  })
   return taken
 }
 
@@ -71,7 +75,10 @@ export const group = ({ topic }: Loads, client: BrokerClient) =>
 export async function leaveGroups(loads: Loads, most: number, connections: number) {
   const first = await loads.with((client) => group(loads, client))
   const count = await fill(loads, group, most, connections)
-  const codes = first ? await loads.with((client) => commit(client, first, loads.topic)) : []
+  const codes =
+    first && !loads.node.hasDied
+      ? await loads.with((client) => commit(client, first, loads.topic))
+      : []
   ok(!codes.some((code) => REFUSALS.includes(code)))
   return count
 }
