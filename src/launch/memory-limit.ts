@@ -41,12 +41,11 @@ export function limitMemory(disk: Disk, config: BrokerConfig): void {
 /** Keeps this process within the bounds of its nodes. Only a command may call this, and no library. */
 export function watchMemory({ bound, budgets, account }: NodeMemory, nodeCount: number): void {
   if (bound === undefined || budgets.poolBytes === Infinity) return
+  // The pool does not shrink as the account fills: what it drops stays as garbage.
   bigBuffers.maxFreeBytes = budgets.poolBytes
   keepMemoryWithin({
     boundBytes: () => nodeCount * (bound.bytes - account.countOf('services')),
-    measured(heldBytes, heapBytes, isCollected) {
-      bigBuffers.maxFreeBytes = budgets.poolBytes * account.shareOfBuffers
-      return nodeCount === 1 && account.correct({ heldBytes, heapBytes, isCollected })
-    },
+    measured: (heldBytes, heapBytes, isCollected) =>
+      nodeCount === 1 && account.correct({ heldBytes, heapBytes, isCollected }),
   })
 }

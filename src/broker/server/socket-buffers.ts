@@ -10,6 +10,8 @@ const SHARE_OF_BOUND = 0.05
 const SAMPLE_BYTES = 100 * KIB
 /** A socket is busy once it has moved this much between two sweeps. Others need no limit. */
 const BUSY_BYTES = 64 * KIB
+/** The kernel may raise a receive buffer by this much between two reads, so a smaller share is set at once. */
+const MIN_TUNED_BYTES = 512 * KIB
 
 const DIRECTIONS = {
   // Unlike SO_SNDBUF, this limit does not count bytes in flight, so a low one slows no link down.
@@ -99,7 +101,8 @@ export class SocketBuffers {
     if (buffer === undefined) return true
     // Who asks for more than the system grants wants a large buffer.
     if (this.#budgetBytes === Infinity) return this.#maxBytes > buffer.maxSetBytes
-    if (buffer.bytes > Math.max(leftBytes, this.#shareWithin(Infinity))) return false
+    const shareBytes = this.#shareWithin(Infinity)
+    if (shareBytes < MIN_TUNED_BYTES || buffer.bytes > Math.max(leftBytes, shareBytes)) return false
     this.#note(socket, buffer.bytes)
     return true
   }

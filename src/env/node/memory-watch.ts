@@ -10,6 +10,8 @@ const NEAR = 0.7
 const STEP = 1 / 24
 /** From this share of the bound on, the heap is compacted if it has gaps of that step. */
 const TIGHT = 0.95
+/** From this share of the bound on, a collection does not wait for its turn, or the node would be killed. */
+const CRITICAL = 0.88
 /** The share of the bound that the heap may take. The bound is then used up before the heap. */
 const HEAP_SHARE = 0.9
 /** It is collected this often without growth, while it may be the reason for a refusal. */
@@ -79,7 +81,7 @@ function lookAtResident(): boolean {
 
 function collectIfDue(): void {
   const startMs = performance.now()
-  if (startMs < nextMs) return
+  if (startMs < nextMs && anonymousBytes() < CRITICAL * boundBytes) return
   collect ??= loadCollector()
   collect()
   lowBytes = residentBytes()

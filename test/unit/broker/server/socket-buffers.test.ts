@@ -32,10 +32,10 @@ function unsentBytes(port: number): number[] {
  * Starts a server on a system that tunes each receive buffer to 3 MiB, and lets up to 4 MiB be set.
  * `sizes` has the last size of each socket that was given one.
  */
-async function withProducers(keys: Record<string, string>) {
+async function withProducers(keys: Record<string, string>, tunedBytes = 3 * MIB) {
   const clock = frozenClock()
   const running = await serve(apis, { keys, clock })
-  const tuned = { bytes: 3 * MIB, maxSetBytes: 4 * MIB }
+  const tuned = { bytes: tunedBytes, maxSetBytes: 4 * MIB }
   vi.spyOn(systemCalls()!, 'receiveBuffer').mockReturnValue(tuned)
   const set = vi.spyOn(systemCalls()!, 'setReceiveBuffer')
   onTestFinished(() => void vi.restoreAllMocks())
@@ -73,6 +73,12 @@ describe.runIf(systemCalls())('the buffers of sockets', () => {
     const { send, connect, sizes } = await withProducers(keys)
     await send(await connect())
     expect(sizes()).toEqual(expected)
+  })
+
+  test('of many producers, only the first are left to the kernel', async () => {
+    const { send, sizes, connect } = await withProducers(SMALL, 128 * KIB)
+    for (let count = 0; count < 20; count++) await send(await connect())
+    expect(sizes().length).toBe(4)
   })
 
   test('producers share the budget, and quiet connections take none of it', async () => {
