@@ -72,7 +72,10 @@ export async function replaceQuery(
   // The state has records of the former inputs, which the new script could write out.
   if (!isOwner(user, former))
     await queries.checkRights(user, { reads: former.reads, writes: [], groups: [] })
-  const resources = await tasks.check(caller, sql, stateNameOf(former))
+  const resources = await tasks.check(caller, sql, {
+    sql: sqlOf(former.definition),
+    stateName: stateNameOf(former),
+  })
   await queries.checkRights(user, resources)
   const job = await queries.change(user, name, (present) => {
     if (present.id !== id) throw new HttpError(409, `the query ${name} was created anew meanwhile`)

@@ -11,7 +11,7 @@ import { OwnerRights } from '../owners.ts'
 import type { ServiceContext } from '../service.ts'
 import type { EventData, ReadingData } from './data.ts'
 import { callerName, errorData, requireDuckDb, sqlIn, sqlRefusalFor } from './requests.ts'
-import { startTask, type TaskOptions, type Tasks } from './tasks.ts'
+import { type FormerQuery, startTask, type TaskOptions, type Tasks } from './tasks.ts'
 
 /** Who has sent SQL, and the client that acts for them. */
 export interface Caller {
@@ -80,13 +80,13 @@ export class RequestedTasks {
   }
 
   /** Checks the script of a query. It waits for a slot, since users create several at once. */
-  async check(caller: Caller, sql: string, stateName?: string): Promise<Resources> {
+  async check(caller: Caller, sql: string, former?: FormerQuery): Promise<Resources> {
     const { clock } = caller.client.world
     const endMs = clock.monotonicMs() + QUEUE_MS
     const name = callerName(caller.user, caller.request)
     while (!this.#checks.hasRoom(name) && clock.monotonicMs() < endMs) await pause(clock, 50)
     const limit = { ms: CHECK_MS, suffix: ' to check the script. Split it, or try again later' }
-    return this.#run(caller, this.#checks, limit, { name: 'check', sql, given: { stateName } })
+    return this.#run(caller, this.#checks, limit, { name: 'check', sql, given: { former } })
   }
 
   /** Resolves when all worker processes are gone. Close the port first, which ends them. */

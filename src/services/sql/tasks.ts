@@ -5,6 +5,12 @@ import type { Finding } from '../notices/notice.ts'
 import type { ServiceContext } from '../service.ts'
 import type { Progress, ReadingData } from './data.ts'
 
+/** A query whose script is being replaced. */
+export interface FormerQuery {
+  readonly sql: string
+  readonly stateName: string
+}
+
 /** What a worker can be asked, with what it reports meanwhile and what it answers. */
 export interface Tasks {
   ask: {
@@ -13,8 +19,8 @@ export interface Tasks {
     /** `ResultData` as JSON, so that the broker's process need not parse it. */
     result: Buffer
   }
-  /** With `stateName`, the script must also be able to go on from that state. */
-  check: { given: { readonly stateName?: string | undefined }; report: never; result: Resources }
+  /** With `former`, the script must also be able to go on from the state of that query. */
+  check: { given: { readonly former?: FormerQuery | undefined }; report: never; result: Resources }
   run: {
     given: { readonly stateName: string }
     report: Omit<Progress, 'warning'> & {

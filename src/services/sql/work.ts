@@ -74,10 +74,10 @@ const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
     })
   },
 
-  async check({ sql, stateName }, { client }) {
-    const stored = stateName === undefined ? undefined : await lastCheckpoint(client, stateName)
+  async check({ sql, former }, { client }) {
+    const stored = former && (await lastCheckpoint(client, former.stateName))
     const { reads, writes, groups, prints } = stored
-      ? await checkReplacement(sql, stored)
+      ? await checkReplacement(sql, stored, former.sql)
       : await checkScript(sql, { isSandboxed: true, isNew: true })
     if (!prints) return { reads, writes, groups }
     throw new SqlError('a query in the cluster cannot print rows; put INSERT INTO before SELECT')

@@ -17,6 +17,8 @@ import { hasVolatile, isRandomFunction } from './volatile.ts'
 export interface Computed {
   readonly name: string
   readonly sql: string
+  /** The tree of the expression. A call such as RAND() has none. */
+  readonly node?: SyntaxNode
   /** Whether this is only a call such as RAND(), which a declared column uses by this name. */
   readonly isRandom?: boolean
   /** The type of a quotient. The declared table has a DOUBLE in its place. */
@@ -89,7 +91,8 @@ export async function declareTable(binder: Binder, table: TopicTable, name: stri
     await workspace.run(`ALTER TABLE ${own} ADD COLUMN ${quoteName(column.name)} ${type}`)
     binder.types.defineColumn(table.name, column.name, expressionIn(bound.written))
     const text = bound.sql.text.slice(before.length, -after.length)
-    computed.push({ name: column.name, sql: text, ...(await withQuotients(binder, bound)) })
+    const node = expressionIn(bound.node)
+    computed.push({ name: column.name, sql: text, node, ...(await withQuotients(binder, bound)) })
   }
   const names = table.columns.map((column) => quoteName(column.name))
   await workspace.run(`CREATE OR REPLACE TABLE ${own} AS SELECT ${names.join(', ')} FROM ${own}`)

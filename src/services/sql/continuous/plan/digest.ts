@@ -4,9 +4,13 @@ import type { SqlText } from '../../engine/sql-text.ts'
 import { tokensOf } from '../../engine/tokens.ts'
 import type { Script, Statement } from '../../script/script.ts'
 
+export function shortHash(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 16)
+}
+
 /** Returns a hash of a whole script without its blanks. Checkpoints store it. */
 export function scriptDigestOf({ text }: SqlText): string {
-  return createHash('sha256').update(text.replace(/\s/g, '')).digest('hex').slice(0, 16)
+  return shortHash(text.replace(/\s/g, ''))
 }
 
 /**
@@ -24,5 +28,5 @@ export function digestOf({ views }: Script, { query }: Statement): string {
     for (const text of own) names.add(foldName(text))
     all.push(own)
   }
-  return createHash('sha256').update(JSON.stringify(all)).digest('hex').slice(0, 16)
+  return shortHash(JSON.stringify(all))
 }

@@ -57,6 +57,8 @@ export interface StatementPlan {
   readonly at: number
   /** The query for DuckDB. It has the columns of the sink, and maybe more after them. */
   readonly query: string
+  /** The planned tree of the query. */
+  readonly node: SyntaxNode
   readonly sink: Sink
   /** What `query` itself reads. */
   readonly reads: Reads
@@ -308,6 +310,7 @@ async function planStatement(
     kind,
     at: statement.at,
     query: changes ? changelogSql(query, named.length, sink.keyColumns, upserts) : query,
+    node,
     sink,
     reads,
     operators,

@@ -112,3 +112,12 @@ export type OperatorSpec =
 export function followsWatermark({ spec }: PlannedOperator): boolean {
   return spec.kind === 'over' ? !spec.isByClock : spec.kind === 'join' && spec.bounds.length > 0
 }
+
+/**
+ * Rows are stored if a replay could not rebuild them: a session may outlast the retention, and
+ * tables, operators, closed windows and the clock change.
+ */
+export function storesRows({ call, isOfWindows, isByClock, reads }: PlannedWindow): boolean {
+  const hasState = reads.tables.size + reads.operators.size > 0
+  return call.spec.kind === 'session' || isOfWindows || isByClock || hasState
+}

@@ -1,10 +1,12 @@
+import { SqlError } from '../../engine/sql-error.ts'
 import { parseScript } from '../../script/parse-script.ts'
 import type { SchemaFinder } from '../../topics/schema-finder.ts'
 import type { CheckedScript, CheckOptions } from '../contract.ts'
 import type { Plan } from '../plan/plan.ts'
-import type { Checkpoint } from '../state/checkpoint.ts'
+import type { Checkpoint, StoredLineage } from '../state/checkpoint.ts'
+import { storedLineageOf } from '../state/stored-lineage.ts'
 import { Workspace } from '../workspace.ts'
-import { openDataflow } from './dataflow.ts'
+import { type Dataflow, openDataflow } from './dataflow.ts'
 import { checkFit, fittedTo, type Variant } from './fit.ts'
 
 const NO_SCHEMAS: SchemaFinder = {
@@ -30,15 +32,35 @@ export async function checkScript(
   return summaryOf(flow.plan)
 }
 
-/** Checks a script from the network, and that it can go on from a checkpoint of another. */
-export async function checkReplacement(text: string, stored: Checkpoint): Promise<CheckedScript> {
+/** Checks a script from the network, and that it can go on from a checkpoint of `formerText`. */
+export async function checkReplacement(
+  text: string,
+  stored: Checkpoint,
+  formerText: string,
+): Promise<CheckedScript> {
+  const flow = await closedFlowOf(text, stored)
+  checkFit({ ...stored, lineage: stored.lineage ?? (await lineageOf(formerText, stored)) }, flow)
+  return summaryOf(flow.plan)
+}
+
+/** A query that has not run since format 16 has stored no lineage. */
+async function lineageOf(text: string, stored: Checkpoint): Promise<StoredLineage | undefined> {
+  try {
+    return storedLineageOf((await closedFlowOf(text, stored)).plan)
+  } catch (error) {
+    // A script that this release refuses can only be mended by replacing it.
+    if (error instanceof SqlError) return undefined
+    throw error
+  }
+}
+
+async function closedFlowOf(text: string, stored: Checkpoint): Promise<Dataflow> {
   const script = parseScript(text)
   const open = async (variant: Variant) =>
     openDataflow(await Workspace.open(), script, { isSandboxed: true, ...variant }, NO_SCHEMAS)
   const { flow } = await fittedTo(stored, await open({ isExact: false }), open)
   flow.workspace.close()
-  checkFit(stored, flow)
-  return summaryOf(flow.plan)
+  return flow
 }
 
 export function summaryOf({ sources, statements, settings }: Plan): CheckedScript {

@@ -11,8 +11,14 @@ import { ofScript } from '../plan/findings.ts'
 import { MAX_FUTURE_MS } from '../plan/settings.ts'
 import { hasChangeEvents } from '../plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
-import { CHECKPOINT_KEY, type Checkpoint, encodeCheckpoint } from '../state/checkpoint.ts'
+import {
+  CHECKPOINT_KEY,
+  type Checkpoint,
+  encodeCheckpoint,
+  type StoredLineage,
+} from '../state/checkpoint.ts'
 import type { QueryState } from '../state/query-state.ts'
+import { storedLineageOf } from '../state/stored-lineage.ts'
 import { additionsTo, keepsKeyTtl } from '../state/stored-statements.ts'
 import { alignWatermarks, NO_PROGRESS } from '../windows/watermarks.ts'
 import type { Dataflow } from './dataflow.ts'
@@ -54,6 +60,7 @@ export class Execution {
   readonly #ofScript: Finding[]
   /** The value for `Checkpoint.keyTtlScript`. */
   readonly #keyTtlScript: string | null
+  readonly #lineage: StoredLineage
   readonly #results: Results
   readonly #processor: Processor
   readonly #fetcher: Fetcher
@@ -78,6 +85,7 @@ export class Execution {
     this.#start = start
     const keepsRule = keepsKeyTtl(flow.plan, start.stored)
     this.#keyTtlScript = keepsRule ? scriptDigestOf(flow.plan.sql) : null
+    this.#lineage = storedLineageOf(flow.plan)
     this.#ofScript = [
       ...flow.plan.findings,
       ...ofScript('advice', keepsRule ? KEPT_TTL : undefined),
@@ -165,7 +173,7 @@ export class Execution {
     const { streams, tables, windowed, stages, workspace } = this.#flow
     const { state, stored } = this.#start
     if (stored !== undefined) {
-      checkFit(stored, this.#flow)
+      this.#ofScript.push(...checkFit(stored, this.#flow))
       this.#results.counts = { ...stored.counts }
       this.#committed = stored.counts
     }
@@ -333,6 +341,7 @@ export class Execution {
       wholeFrom: this.#start.state?.wholeFrom ?? 0,
       maxFutureMs: this.#flow.plan.settings.maxFutureMs,
       keyTtlScript: this.#keyTtlScript,
+      lineage: this.#lineage,
     }
   }
 

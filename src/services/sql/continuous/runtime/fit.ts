@@ -1,8 +1,10 @@
 // Finds the plan of a script that fits a stored state, or says why none does.
+import type { Finding } from '../../../notices/notice.ts'
 import { SqlError } from '../../engine/sql-error.ts'
 import { StateError } from '../contract.ts'
 import type { PlanOptions } from '../plan/plan.ts'
 import { type Checkpoint, checkLayout } from '../state/checkpoint.ts'
+import { checkLineage } from '../state/stored-lineage.ts'
 import { checkOwners } from '../state/stored-statements.ts'
 import type { Dataflow } from './dataflow.ts'
 
@@ -43,8 +45,8 @@ export async function fittedTo(
   }
 }
 
-/** Throws `StateError` if a dataflow cannot go on from a checkpoint. */
-export function checkFit(stored: Checkpoint, flow: Dataflow): void {
+/** Throws `StateError` if a dataflow cannot go on from a checkpoint. Returns the warnings. */
+export function checkFit(stored: Checkpoint, flow: Dataflow): Finding[] {
   const { layout, statements, windowed, streams } = flow
   checkLayout(stored.layout, layout)
   checkOwners(stored.statements ?? statements, statements)
@@ -52,4 +54,5 @@ export function checkFit(stored: Checkpoint, flow: Dataflow): void {
     const reason = 'the query has read its bounded input and closed all windows'
     throw new StateError(`${reason}, so it cannot go on. Reset it, or give it a new name`)
   }
+  return checkLineage(stored, flow.plan)
 }

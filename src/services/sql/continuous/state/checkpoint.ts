@@ -25,6 +25,14 @@ export interface StoredStatement {
   readonly hasState: boolean
 }
 
+/** What the stored state was computed from. See `StateValue`. */
+export interface StoredLineage {
+  /** The digest of the script. */
+  readonly script: string
+  /** For each value that the state depends on, its digest and then those of its conditions. */
+  readonly values: Readonly<Record<string, readonly string[]>>
+}
+
 /** The position of a query, which is committed with each of its transactions. */
 export interface Checkpoint {
   /** The streams, windows and operators of the script, in words. A restart must have the same. */
@@ -46,6 +54,8 @@ export interface Checkpoint {
   readonly maxFutureMs?: number
   /** Format 15: the digest of a script that keeps an earlier format's time to live by key. */
   readonly keyTtlScript?: string | null
+  /** Format 16: what the names in `layout` stand for. */
+  readonly lineage?: StoredLineage | undefined
 }
 
 export function encodeCheckpoint(checkpoint: Checkpoint): Buffer {

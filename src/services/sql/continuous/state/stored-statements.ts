@@ -13,7 +13,7 @@ export interface Additions {
   readonly warning?: string | undefined
 }
 
-const ONLY_LATER =
+export const ONLY_LATER =
   'this statement is new or changed, and applies only to later records. Earlier rows and totals ' +
   'stay as they are. Reset the query to apply it to all records that the topics still have'
 const TAKEN_AS_RUN =

@@ -3,6 +3,7 @@ import { typeText } from '../../engine/values.ts'
 import type { TextTable } from '../output/text-table.ts'
 import { millisSql } from '../plan/json-fields.ts'
 import type { WindowPlan } from '../plan/plan.ts'
+import { storesRows } from '../plan/reads.ts'
 import { RECORD } from '../plan/relation.ts'
 import { localMsSql, localWatermarkSql } from '../plan/time-zone.ts'
 import { OWN_PREFIX } from '../plan/topic-table.ts'
@@ -60,14 +61,9 @@ export abstract class WindowRows {
     this.plan = plan
     this.table = `${plan.name}_rows`
     this.#usedColumns = usedColumns
-    // Rows are stored if a replay could not rebuild them: a session may outlast the retention, and
-    // tables, operators, closed windows and the clock change.
-    const isStored =
-      plan.call.spec.kind === 'session' ||
-      plan.isOfWindows ||
-      plan.isByClock ||
-      plan.reads.tables.size + plan.reads.operators.size > 0
-    this.stored = isStored ? new StoredRows(workspace, texts, this.table, ID, keyPrefix) : undefined
+    this.stored = storesRows(plan)
+      ? new StoredRows(workspace, texts, this.table, ID, keyPrefix)
+      : undefined
   }
 
   async create(start: Progress): Promise<void> {

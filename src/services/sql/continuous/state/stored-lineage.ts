@@ -1,0 +1,52 @@
+// Compares what the keys and aggregates of a script stand for with what its checkpoint has.
+import type { Finding } from '../../../notices/notice.ts'
+import { StateError } from '../contract.ts'
+import { scriptDigestOf } from '../plan/digest.ts'
+import { ofScript } from '../plan/findings.ts'
+import type { Plan } from '../plan/plan.ts'
+import { type StateValue, stateValuesOf } from '../plan/state-lineage.ts'
+import type { Checkpoint, StoredLineage } from './checkpoint.ts'
+import { ONLY_LATER } from './stored-statements.ts'
+
+const ADVICE =
+  'Undo the change, reset the query, or give it a new name. If the values mean the same as before, ' +
+  "SET 'ottla.fail-on-data-loss' = 'false' for one run"
+
+export function storedLineageOf(plan: Plan): StoredLineage {
+  const entries = stateValuesOf(plan).map(({ id, lineage: { digest, conditions } }) => [
+    id,
+    [digest, ...conditions],
+  ])
+  return { script: scriptDigestOf(plan.sql), values: Object.fromEntries(entries) }
+}
+
+/** Throws `StateError` if a value of the state now stands for another. Returns the warnings. */
+export function checkLineage({ lineage: stored, counts }: Checkpoint, plan: Plan): Finding[] {
+  if (stored === undefined || counts.read === 0) return []
+  // The same script always goes on, even if an earlier release has planned it in another way.
+  if (stored.script === scriptDigestOf(plan.sql)) return []
+  let changed: StateValue | undefined
+  for (const value of stateValuesOf(plan)) {
+    const [digest, ...before] = stored.values[value.id] ?? []
+    if (digest === undefined) continue
+    const { conditions } = value.lineage
+    const isAdded = conditions.some((each) => !before.includes(each))
+    const isRemoved = before.some((each) => !conditions.includes(each))
+    const isOther = digest !== value.lineage.digest || (isAdded && isRemoved)
+    if (isOther && value.isFixed) return refuse(value, plan)
+    if (isOther || isAdded || isRemoved) changed ??= value
+  }
+  return ofScript('advice', changed && plan.sql.errorAt(changed.statement.at, ONLY_LATER).message)
+}
+
+function refuse({ title, lineage: { fields }, place }: StateValue, { settings }: Plan): Finding[] {
+  const source = fields.length > 0 ? ` It now comes from ${fields.join(', ')}.` : ''
+  const reason = `the ${title} stands for something else than in the stored state`
+  const change = place.sql.errorAt(place.at, reason).message
+  if (settings.failsOnDataLoss)
+    throw new StateError(
+      `the script has changed too much for the query to go on: ${change}.${source} ${ADVICE}`,
+    )
+  const text = `${change}, so results may mix the two`
+  return [{ kind: 'wrong-values', subject: 'the state', text }]
+}
