@@ -19,10 +19,12 @@ import {
 import { extract } from './archives.ts'
 import { SETTINGS } from './deployments.ts'
 import {
+  COUNTING,
   dividingScriptOf,
   EVENTS,
   EXPIRING,
   exactScriptOf,
+  FAST,
   keyOf,
   QUERIES,
   RECORDED,
@@ -103,4 +105,16 @@ it.each([
   }
   expect(await rowsIn(client, 'firsts')).toEqual(firsts.map((n) => ({ n })))
   expect(await rowsIn(client, 'totals')).toEqual(totals.map((n) => ({ n })))
+})
+
+it.each([
+  ['format-14', [2], { late: 3, unreadable: 0 }],
+  ['format-15', [4, 1], { late: 0, unreadable: 1 }],
+  ['format-16', [4, 2], { late: 0, unreadable: 0 }],
+])('a query of %s goes on after a fast clock', async (format, counts, skipped) => {
+  const file = new URL(`${format}/query-times.json`, import.meta.url)
+  const client = await clusterWithState(JSON.parse(readFileSync(file, 'utf8')).state, FAST)
+  const { status } = await printed(client, COUNTING.replace(';', ` ${BOUNDED};`))
+  expect(status).toMatchObject({ read: FAST.length, ...skipped })
+  expect(await rowsIn(client, 'counts')).toEqual(counts.map((n) => ({ n })))
 })

@@ -67,3 +67,10 @@ export const EXPIRING = `SET 'table.exec.state.ttl' = '1 h';
 
 /** The last two are in the log after a snapshot, and have the same time. */
 export const TIED = [0, 1, 1].map((ts, at) => ({ k: 'busy', n: 10 ** at, ts }))
+
+export const COUNTING = `CREATE TABLE events (ts TIMESTAMP(3), WATERMARK FOR ts AS ts);
+  INSERT INTO counts SELECT COUNT(*) AS n FROM TUMBLE(TABLE events, DESCRIPTOR(ts), INTERVAL '1' MINUTE)
+  GROUP BY window_start, window_end`
+
+/** Format 14 believed the fast clock. 15 skipped it, and its last record waits. In 16 it is suspect. */
+export const FAST = [0, 7_200_000, 1, 2, 3, 7_200_001].map((ts) => ({ ts }))

@@ -19,8 +19,6 @@ export class Feed implements TopicPartition {
   isPaused = false
   /** The record at this offset waits, so none from there on is taken. */
   limit = Infinity
-  /** Whether that record needs one more fetch of those after it, whatever is queued already. */
-  isLookedAhead = false
   /** For how long the partition is known to have had no new record. */
   quietMs = 0
   #quietSinceMs: number | undefined
@@ -59,7 +57,6 @@ export class Feed implements TopicPartition {
       this.fetchOffset = Math.max(this.fetchOffset, lastOffset + 1)
       if (isControl(batch, 0) || (isTransactional(batch, 0) && abortedFrom <= lastOffset)) continue
       this.batches.push(batch)
-      this.isLookedAhead = false
       this.queuedBytes += batch.length
     }
     this.stableOffset = fetched.lastStableOffset
@@ -74,14 +71,6 @@ export class Feed implements TopicPartition {
   stir(): void {
     this.#quietSinceMs = undefined
     this.quietMs = 0
-  }
-
-  /** Returns a copy that has the fetched records from `offset` on. */
-  copyFrom(offset: number): Feed {
-    const copy = new Feed(this, offset, this.endOffset)
-    copy.fetchOffset = this.fetchOffset
-    copy.putBack(offset, this.batches)
-    return copy
   }
 
   /** Makes `offset` the next record again. `batches` are those that were dropped since it was. */

@@ -97,10 +97,8 @@ export class Fetcher {
       if (!this.#isLookingUp) void this.#lookUp()
       return
     }
-    const hasRoom = this.queuedBytes < this.#options.maxBytes
-    if (!hasRoom && !this.#feeds.some(({ isLookedAhead }) => isLookedAhead)) return
-    const isWanted = (feed: Feed) =>
-      feed.isLookedAhead || (hasRoom && !feed.isPaused && feed.queuedBytes < this.#partitionBytes)
+    if (this.queuedBytes >= this.#options.maxBytes) return
+    const isWanted = (feed: Feed) => !feed.isPaused && feed.queuedBytes < this.#partitionBytes
     this.#fetches.start(
       this.#byLeader(this.#leaders),
       (leader, feeds) => {

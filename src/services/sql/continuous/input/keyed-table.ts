@@ -187,7 +187,7 @@ export class KeyedTable {
     this.#offsets = feeds.map(({ offset }) => offset)
     this.#counted = this.#offsets.map((offset, at) => Math.max(offset, this.#counted[at] ?? 0))
     this.#reading.hasCaughtUp = true
-    this.watermark?.noteEnds(ends, nowMs, monotonicMs)
+    this.watermark?.noteEnd(ends.length, nowMs, monotonicMs)
     const [gap] = gaps
     if (gap === undefined || this.#reading.isWhole || !this.#failsOnDataLoss) return
     const [partition, startOffset] = gap
@@ -225,13 +225,13 @@ export class KeyedTable {
 
   async #load(batch: Batch): Promise<void> {
     const times = await this.#parser.parse(batch)
-    this.watermark?.noteTimes(batch, times)
     const { weights, problems } = batch
     const deleted = weights.map((weight) => (weight < 0 ? 1 : 0))
     if (!hasChangeEvents(this.table)) {
       this.#hasTombstones ||= deleted.includes(1)
       for (const [index, reason] of problems) if (reason === KEYLESS_DELETE) problems.delete(index)
     }
+    this.watermark?.noteTimes(batch, times)
     const orders = weights.map((weight, at) =>
       weight === 0 || problems.has(at) ? -1 : this.#order++,
     )

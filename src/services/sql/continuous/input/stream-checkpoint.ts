@@ -3,26 +3,38 @@
 import type { TableFacts } from '../../../tables/table-reading.ts'
 import type { ColumnFacts } from './topic-schema.ts'
 
-export interface PartitionCheckpoint {
+/** The event time of a partition, and what decides whether the next time is suspect. */
+export interface StoredTime {
+  /** The largest event time of the records so far that was not suspect. */
+  readonly time: number
+  /** Format 15: how far `time` was ahead of the timestamp of its record. */
+  readonly leadMs?: number | undefined
+  /** Format 16, as the next two: the number of suspect times since `time` has moved. */
+  readonly suspects?: number | undefined
+  /** What `time` was before it last moved by more than `ottla.max-ahead`. */
+  readonly jumpedFrom?: number | undefined
+  /** How many records in a row that jump has made late. It stays once it has reached 100. */
+  readonly lateInRow?: number | undefined
+}
+
+/** Up to `offset`, and after that of the pair before, the times after `latestMs` were set apart. */
+export type TimeLimit = readonly [offset: number, latestMs: number]
+
+export interface PartitionCheckpoint extends StoredTime {
   /** The offset of the next record to process. */
   readonly offset: number
-  /** The largest event time of the records before `offset`. */
-  readonly time: number
   /**
    * The offset of the first record that may be in an open window, from which a restart reads again.
-   * `replayTime` is the largest event time before that record.
+   * `replayTime` is what `time` was before that record.
    */
   readonly replayOffset: number
   readonly replayTime: number
-  /**
-   * The limits under which records were refused as too far ahead. Each pair has the offset
-   * of the last record that a limit refused, so that a replay refuses the same records.
-   */
-  readonly refused: readonly (readonly [offset: number, latestMs: number])[]
+  /** The records that `ottla.max-future` has refused, so that a replay refuses the same. */
+  readonly refused: readonly TimeLimit[]
+  /** Format 16: the records whose times were suspect, so that they move no watermark in a replay. */
+  readonly suspected?: readonly TimeLimit[] | undefined
   /** The offset at which a bounded stream ends, or undefined for an endless stream. */
   readonly endOffset: number | undefined
-  /** Format 15: how far `time` was ahead of the timestamp of its record. */
-  readonly leadMs?: number | undefined
   /** Format 15: the records before this offset are counted as read, although some still wait. */
   readonly readTo?: number | undefined
 }

@@ -1,23 +1,23 @@
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
+import { EventTime, type Tolerance } from './event-time.ts'
 import { Feed } from './feed.ts'
-import type { PartitionCheckpoint } from './stream-checkpoint.ts'
+import type { PartitionCheckpoint, TimeLimit } from './stream-checkpoint.ts'
 import { WaitingRecords } from './waiting-records.ts'
 
-const IN_FUTURE = "its time is further in the future than 'ottla.max-future' allows"
-const EARLY = "its time is further ahead of the records around it than 'ottla.max-ahead' allows"
+/** Beyond this, the oldest two are merged. A restart may then count a record that was late. */
+const MAX_SUSPECTED = 100
 
 /** The first record of a partition whose time is in a new pane, an interval of `paneMs`. */
 interface PaneStart {
   readonly offset: number
-  /** The largest event time before the record at `offset`. */
+  /** The partition's event time before the record at `offset`. */
   readonly time: number
   readonly paneEnd: number
 }
 
 /** What the partitions of a stream share. */
-export interface StreamSettings {
+export interface StreamSettings extends Tolerance {
   readonly topic: string
-  readonly delayMs: number
   readonly idleMs: number
   /** Windows that are rebuilt from the topic begin at multiples of this. It is 0 without any. */
   readonly paneMs: number
@@ -28,20 +28,21 @@ export interface StreamSettings {
 /** Tracks the event time of one partition, and the offset from which open windows are rebuilt. */
 export class StreamPartition {
   readonly slot: number
-  readonly waiting: WaitingRecords
+  readonly waiting = new WaitingRecords()
   feed: Feed
-  /** The largest event time so far. */
-  time: number
-  leadMs: number | undefined
   readTo: number
-  /** Limits `sharedWatermark` while this partition's clock is ahead of the others'. */
-  ceiling = Infinity
+  /** Whether a time has been suspect in this run, or was when the last one ended. */
+  hasSuspects: boolean
   /** The watermark that the partition had before its last batch. */
   earlierWatermark = NO_WATERMARK
   readonly #settings: StreamSettings
   readonly #start: PartitionCheckpoint
   #paneStarts: PaneStart[] = []
-  #refused: PartitionCheckpoint['refused'][number][]
+  #eventTime: EventTime
+  /** The largest time that was accepted, suspect or not. */
+  #largest: number
+  #refused: TimeLimit[]
+  #suspected: TimeLimit[]
 
   /** Until `endReplay`, the feed has the records that a restart must read again. */
   constructor(settings: StreamSettings, partition: number, start: PartitionCheckpoint) {
@@ -49,59 +50,53 @@ export class StreamPartition {
     this.#start = start
     this.slot = settings.firstSlot + partition
     this.feed = new Feed({ topic: settings.topic, partition }, start.replayOffset, start.offset)
-    this.time = start.replayTime
+    this.#eventTime = new EventTime({ time: start.replayTime }, settings)
+    this.#largest = start.time
     this.#refused = [...start.refused]
+    this.#suspected = [...(start.suspected ?? [])]
     this.readTo = start.readTo ?? 0
-    this.waiting = new WaitingRecords({ time: start.time, leadMs: start.leadMs })
+    this.hasSuspects = start.suspects !== undefined
   }
 
   endReplay(): void {
     this.feed = new Feed(this.feed, this.#start.offset, this.#start.endOffset ?? Infinity)
-    this.time = this.#start.time
-    this.leadMs = this.#start.leadMs
+    this.#eventTime = new EventTime(this.#start, this.#settings)
   }
 
   get isIdle(): boolean {
     const { idleMs } = this.#settings
-    const isEmpty = this.feed.queuedBytes === 0 || this.waiting.wait?.isInFuture === true
-    return idleMs > 0 && this.feed.quietMs >= idleMs && isEmpty
+    return idleMs > 0 && this.feed.quietMs >= idleMs && this.feed.queuedBytes === 0
   }
 
   /** The watermark by which the next record is judged. */
   get watermark(): number {
-    return this.time === NO_WATERMARK ? NO_WATERMARK : this.time - this.#settings.delayMs
-  }
-
-  /** The watermark that counts for a statement, and so for the records of other partitions. */
-  get sharedWatermark(): number {
-    return Math.min(this.watermark, this.ceiling)
+    const { time } = this.#eventTime
+    return time === NO_WATERMARK ? NO_WATERMARK : time - this.#settings.delayMs
   }
 
   /**
-   * Advances the event time with the next record, or returns why the record is set apart. A
-   * replayed record is judged by the limit that applied when it was first read.
+   * Advances the event time with the next record, or returns false if its time is after `latestMs`.
+   * A replayed record is judged as it was when it was first read, whatever the settings are now.
    */
-  refusalOf(offset: number, time: number, timestampMs: number, latestMs: number) {
-    if (offset < this.#start.offset) {
-      const limit = this.#refused.find(([until]) => until >= offset)?.[1] ?? LAST_WATERMARK
-      if (time > limit) return IN_FUTURE
-    } else if (time > latestMs || this.waiting.isEarly(offset)) {
-      // One limit serves for as long as it lies between the accepted times and the refused ones.
-      const former = this.#refused.at(-1)?.[1] ?? NO_WATERMARK
-      const isShared = former >= this.time && this.#refused.pop() !== undefined
-      const limit = Math.min(time - 1, isShared ? former : Infinity)
-      this.#refused.push([offset, Math.max(limit, this.time)])
-      return time > latestMs ? IN_FUTURE : EARLY
+  accepts(offset: number, time: number, timestampMs: number, latestMs: number): boolean {
+    const isReplayed = offset < this.#start.offset
+    if (time > (isReplayed ? limitAt(this.#refused, offset) : latestMs)) {
+      if (!isReplayed) setApart(this.#refused, offset, time, this.#largest)
+      return false
     }
-    if (time <= this.time) return undefined
+    const before = this.#eventTime.time
+    if (isReplayed) {
+      if (time > before && time <= limitAt(this.#suspected, offset)) this.#eventTime.time = time
+    } else if (!this.#eventTime.advance(time, timestampMs < 0 ? time : timestampMs))
+      this.#noteSuspect(offset, time)
+    if (time <= before) return true
+    this.#largest = Math.max(this.#largest, time)
     const { paneMs } = this.#settings
     if (paneMs > 0 && time >= (this.#paneStarts.at(-1)?.paneEnd ?? NO_WATERMARK)) {
       const paneEnd = (Math.floor(time / paneMs) + 1) * paneMs
-      this.#paneStarts.push({ offset, time: this.time, paneEnd })
+      this.#paneStarts.push({ offset, time: before, paneEnd })
     }
-    this.time = time
-    this.leadMs = timestampMs < 0 ? 0 : time - timestampMs
-    return undefined
+    return true
   }
 
   /** Returns the partition's position. `openFromMs` is the start of the first open window. */
@@ -110,15 +105,41 @@ export class StreamPartition {
     this.#paneStarts = this.#paneStarts.filter(({ paneEnd }) => paneEnd > openFromMs)
     const { offset: replayOffset, time: replayTime } = this.#paneStarts[0] ?? {
       offset,
-      time: this.time,
+      time: this.#eventTime.time,
     }
     this.#refused = this.#refused.filter(([until]) => until >= replayOffset)
-    const { endOffset } = this.#start
-    const { time, leadMs } = this
-    const readTo = this.readTo > offset ? this.readTo : undefined
-    const refused = this.#refused
-    return { offset, time, replayOffset, replayTime, refused, endOffset, leadMs, readTo }
+    this.#suspected = this.#suspected.filter(([until]) => until >= replayOffset)
+    return {
+      offset,
+      ...this.#eventTime.stored,
+      replayOffset,
+      replayTime,
+      refused: this.#refused,
+      suspected: this.#suspected.length > 0 ? this.#suspected : undefined,
+      endOffset: this.#start.endOffset,
+      readTo: this.readTo > offset ? this.readTo : undefined,
+    }
   }
+
+  #noteSuspect(offset: number, time: number): void {
+    const limits = this.#suspected
+    this.hasSuspects = true
+    setApart(limits, offset, time, this.#eventTime.time)
+    if (limits.length > MAX_SUSPECTED) limits.splice(0, 2, [limits[1]![0], limits[0]![1]])
+  }
+}
+
+function limitAt(limits: readonly TimeLimit[], offset: number): number {
+  for (const [until, latestMs] of limits) if (until >= offset) return latestMs
+  return LAST_WATERMARK
+}
+
+/** One limit serves for as long as it lies between `acceptedMs` and the times that are set apart. */
+function setApart(limits: TimeLimit[], offset: number, time: number, acceptedMs: number): void {
+  const former = limits.at(-1)?.[1] ?? NO_WATERMARK
+  const isShared = former >= acceptedMs && limits.pop() !== undefined
+  const limit = Math.min(time - 1, isShared ? former : Infinity)
+  limits.push([offset, Math.max(limit, acceptedMs)])
 }
 
 /** Makes a stored partition forget its times after `latestMs`, also in the replay. */

@@ -11,12 +11,11 @@ import { RECORD } from '../plan/relation.ts'
 import { isTable, OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
 import { NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Workspace } from '../workspace.ts'
-import { Batch } from './batch.ts'
-import type { Feed } from './feed.ts'
+import type { Batch } from './batch.ts'
 import type { OnGap } from './fetcher.ts'
 import { LateShare } from './late-share.ts'
 import type { RecordParser } from './record-parser.ts'
-import type { PartitionCheckpoint, StreamCheckpoint } from './stream-checkpoint.ts'
+import type { PartitionCheckpoint, StreamCheckpoint, TimeLimit } from './stream-checkpoint.ts'
 import { StreamPartition, type StreamSettings } from './stream-partition.ts'
 import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
 import type { Admission } from './waiting-records.ts'
@@ -26,6 +25,7 @@ export const SLOTS_PER_STREAM = 2 ** 20
 
 const FIRST = `${OWN_PREFIX}_first`
 const END = `${OWN_PREFIX}_end`
+const IN_FUTURE = "its time is further in the future than 'ottla.max-future' allows"
 const NEEDS_KEY =
   'is compacted, so an update may take back a row that the query has not read. Declare the PRIMARY KEY'
 
@@ -54,7 +54,7 @@ export class Stream {
     source: Source,
     parser: RecordParser,
     index: number,
-    paneMs: number,
+    ofScript: Pick<StreamSettings, 'paneMs' | 'windowMs' | 'maxAheadMs'>,
   ) {
     const { topic, watermark, idleMs } = source.table
     this.table = source.table
@@ -62,7 +62,7 @@ export class Stream {
     this.#workspace = workspace
     this.#name = source.name
     const firstSlot = index * SLOTS_PER_STREAM
-    this.#settings = { topic, delayMs: watermark?.delayMs ?? 0, idleMs, paneMs, firstSlot }
+    this.#settings = { topic, delayMs: watermark?.delayMs ?? 0, idleMs, firstSlot, ...ofScript }
   }
 
   get findings(): Finding[] {
@@ -161,31 +161,6 @@ export class Stream {
     return this.partitions.slice(known)
   }
 
-  /** Looks at what was fetched behind the records that wait, and admits those that may go on. */
-  async admitWaiting(admission: Admission, maxBytes: number): Promise<void> {
-    const held = this.partitions.filter(({ waiting }) => waiting.wait !== undefined)
-    const copies = new Map<number, Feed>()
-    for (const { feed, waiting } of held) {
-      if (waiting.wait?.table === undefined && waiting.seenTo < feed.fetchOffset)
-        copies.set(feed.partition, feed.copyFrom(waiting.seenTo))
-    }
-    if (copies.size > 0) {
-      const batch = new Batch([...copies.values()], maxBytes, this.parser.needsRecords)
-      const times = batch.count > 0 ? await this.parser.parse(batch) : new Float64Array()
-      const spans = new Map(batch.spans())
-      for (const [index, copy] of copies)
-        this.partitions[index]!.waiting.see(
-          copy,
-          batch,
-          times,
-          spans.get(index) ?? [0, 0],
-          admission,
-        )
-      await this.unload()
-    }
-    for (const { feed, waiting } of held) waiting.admit(feed, admission)
-  }
-
   /** Returns how many records of a batch are read for the first time. */
   countNew(batch: Batch): number {
     let count = 0
@@ -204,7 +179,12 @@ export class Stream {
   async load(batch: Batch, latestMs: number, admission: Admission | undefined): Promise<void> {
     if (batch.snapshotStarts) this.#reading?.readSnapshot(batch.snapshotStarts)
     const times = await this.parser.parse(batch)
-    if (admission !== undefined) this.#holdBack(batch, times, admission)
+    if (admission !== undefined) {
+      for (const [index, span] of batch.spans()) {
+        const { feed, waiting } = this.partitions[index]!
+        waiting.hold(feed, batch, times, span, admission)
+      }
+    }
     const { count, problems, weights, offsets, timestamps } = batch
     const indexes = new Float64Array(count).fill(-1)
     const [slots, watermarks] = [new Float64Array(count), new Float64Array(count)]
@@ -217,11 +197,11 @@ export class Stream {
       last = slot
       if (weights[index] === 0 || (problems.size > 0 && problems.has(index))) continue
       const time = times[index]!
-      const refusal = Number.isNaN(time)
-        ? undefined
-        : partition.refusalOf(offsets[index]!, time, timestamps[index]!, latestMs)
-      if (refusal !== undefined) {
-        problems.set(index, refusal)
+      if (
+        !Number.isNaN(time) &&
+        !partition.accepts(offsets[index]!, time, timestamps[index]!, latestMs)
+      ) {
+        problems.set(index, IN_FUTURE)
         continue
       }
       if (time <= watermark) this.isDisordered = true
@@ -251,17 +231,6 @@ export class Stream {
       partitions,
       ...this.#reading?.facts,
       ...this.parser.schema.facts,
-    }
-  }
-
-  #holdBack(batch: Batch, times: Float64Array, admission: Admission): void {
-    for (const [index, [first, end]] of batch.spans()) {
-      const { feed, waiting } = this.partitions[index]!
-      waiting.see(feed, batch, times, [first, end], admission)
-      waiting.admit(feed, admission)
-      let at = end
-      while (at > first && batch.offsets[at - 1]! >= feed.limit) at--
-      if (at < end) batch.putBack(feed, at, end)
     }
   }
 
@@ -303,12 +272,17 @@ export class Stream {
     return kept.map((each, partition) => {
       const offset = ends[partition]?.offset ?? 0
       if (each.offset <= offset) return each
+      const cut = ([until, latestMs]: TimeLimit): TimeLimit => [
+        Math.min(until, offset - 1),
+        latestMs,
+      ]
       return {
         ...each,
         readTo: undefined,
         offset,
         replayOffset: Math.min(each.replayOffset, offset),
-        refused: each.refused.map(([until, latestMs]) => [Math.min(until, offset - 1), latestMs]),
+        refused: each.refused.map(cut),
+        suspected: each.suspected?.map(cut),
         endOffset: undefined,
       }
     })

@@ -7,13 +7,13 @@ const IDLE_MS = 5_000
 
 interface Partition {
   time: number
-  end: number
-  changedMs: number
+  /** When `time` was first seen to be what it is. It is undefined until the table's end is reached. */
+  movedMs: number | undefined
 }
 
 /** How far a table has come, for the records that are joined with it FOR SYSTEM_TIME AS OF. */
 export class TableWatermark {
-  /** Whether a version has come after records of its time were joined, since the table was idle. */
+  /** Whether a version has come after records of its time were joined. */
   wasBehind = false
   readonly #delayMs: number
   readonly #idleMs: number
@@ -22,8 +22,10 @@ export class TableWatermark {
   /** The smallest watermark of all partitions, and of those that are not idle. */
   #ofAll = NO_WATERMARK
   #ofActive = NO_WATERMARK
+  /** Whether the table's own times are in the future, as those of another zone can be. */
+  #isAhead = false
   #readAtMs = 0
-  /** The latest time that only the idleness of a partition has let pass. */
+  /** The latest time that was joined before the watermark had reached it. */
   #passedTo = NO_WATERMARK
 
   constructor({ watermark, idleMs }: TopicTable, maxAheadMs: number) {
@@ -39,37 +41,52 @@ export class TableWatermark {
   hasReached(time: number, timestampMs: number): boolean {
     if (!(time > this.#ofAll)) return true
     const isNew = Math.abs(this.#readAtMs - timestampMs) < Math.min(this.#idleMs, IDLE_MS)
-    if (time > this.#ofActive || isNew) return false
-    this.#passedTo = Math.max(this.#passedTo, time)
+    // A record from a fast clock would hold its partition for hours.
+    const isFast = !this.#isAhead && time > this.#readAtMs + this.#maxAheadMs
+    if (isNew || (time > this.#ofActive && !isFast)) return false
+    this.pass(time)
     return true
   }
 
-  /** A time that is far behind sets its partition back, so that a fast clock ends no wait. */
-  noteTimes({ count, weights, problems, partitions }: Batch, times: Float64Array): void {
+  /** Notes that a record is joined without waiting for its time. */
+  pass(time: number): void {
+    if (time > this.#passedTo) this.#passedTo = time
+  }
+
+  /** A record with a right time sets a partition back from the future, so a fast clock ends no wait. */
+  noteTimes(
+    { count, weights, problems, partitions, timestamps }: Batch,
+    times: Float64Array,
+  ): void {
     for (let index = 0; index < count; index++) {
-      if (!(weights[index]! > 0) || problems.has(index)) continue
+      if (weights[index] === 0 || problems.has(index)) continue
       const [partition, time] = [this.#partition(partitions[index]!), times[index]!]
-      this.wasBehind ||= time > partition.time && time <= this.#passedTo
-      if (time > partition.time || time < partition.time - this.#delayMs - this.#maxAheadMs)
-        partition.time = time
+      const timestampMs = timestamps[index]!
+      const isRight = Math.abs(time - timestampMs) <= this.#maxAheadMs
+      const isSetBack = isRight && partition.time > timestampMs + this.#maxAheadMs
+      if (!(time > partition.time || isSetBack)) continue
+      this.wasBehind ||= time <= this.#passedTo && !isSetBack
+      partition.time = time
+      partition.movedMs = undefined
     }
   }
 
-  /** Notes that the table is read to `ends`, for which it asked at `nowMs` and `monotonicMs`. */
-  noteEnds(ends: readonly number[], nowMs: number, monotonicMs: number): void {
+  /** Notes that the table is read to the end that it had at `nowMs` and `monotonicMs`. */
+  noteEnd(partitionCount: number, nowMs: number, monotonicMs: number): void {
     ;[this.#ofAll, this.#ofActive, this.#readAtMs] = [Infinity, Infinity, nowMs]
-    for (const [index, end] of ends.entries()) {
+    for (let index = 0; index < partitionCount; index++) {
       const partition = this.#partition(index)
-      if (end !== partition.end) Object.assign(partition, { end, changedMs: monotonicMs })
+      partition.movedMs ??= monotonicMs
       const watermark = partition.time - this.#delayMs
       this.#ofAll = Math.min(this.#ofAll, watermark)
-      if (monotonicMs - partition.changedMs < this.#idleMs)
+      if (monotonicMs - partition.movedMs < this.#idleMs)
         this.#ofActive = Math.min(this.#ofActive, watermark)
     }
+    this.#isAhead = this.#partitions.some(({ time }) => time > nowMs + this.#maxAheadMs)
   }
 
   #partition(index: number): Partition {
-    this.#partitions[index] ??= { time: NO_WATERMARK, end: -1, changedMs: 0 }
+    this.#partitions[index] ??= { time: NO_WATERMARK, movedMs: undefined }
     return this.#partitions[index]
   }
 }

@@ -8,7 +8,7 @@ import type { Stage } from '../operators/stage.ts'
 import { TextTable } from '../output/text-table.ts'
 import { type Plan, type PlanOptions, planScript, type StatementPlan } from '../plan/plan.ts'
 import { ZONE_STEP_MS } from '../plan/time-zone.ts'
-import type { TopicTable } from '../plan/topic-table.ts'
+import { isTable, type TopicTable } from '../plan/topic-table.ts'
 import type { StoredStatement } from '../state/checkpoint.ts'
 import { immediateViewSql } from '../windows/fixed-windows.ts'
 import { WindowedStatement } from '../windows/windowed-statement.ts'
@@ -74,7 +74,7 @@ async function createDataflow(
       .flatMap((each) => (each.table === table ? [each.name] : []))
     if (!plan.statements.some((statement) => statement.streams.has(table)))
       tables.push(new KeyedTable(workspace, source, parser, versions, plan.settings))
-    else streams.push(new Stream(workspace, source, parser, streams.length, paneMsOf(plan, table)))
+    else streams.push(new Stream(workspace, source, parser, streams.length, timingOf(plan, table)))
   }
   for (const part of [...streams, ...tables]) await part.create()
   const windowed: WindowedStatement[] = []
@@ -119,6 +119,23 @@ async function createImmediateViews(workspace: Workspace, { windows }: Statement
   for (const window of windows) {
     const { spec } = window.call
     if (spec.kind === 'fixed') await workspace.run(immediateViewSql(window, spec))
+  }
+}
+
+/** Returns what the statements ask of a stream's time. No time is suspect unless one follows it. */
+function timingOf(plan: Plan, table: TopicTable) {
+  const own = plan.statements.filter(({ streams }) => streams.has(table))
+  const byEventTime = own.filter(
+    ({ kind, windows }) => kind === 'windows' && !windows.some(({ isByClock }) => isByClock),
+  )
+  const lengths = byEventTime
+    .flatMap(({ windows }) => windows)
+    .map(({ call: { spec } }) => (spec.kind === 'fixed' ? spec.sizeMs : spec.gapMs))
+  const isFollowed = byEventTime.length > 0 || own.some(({ versions }) => versions.length > 0)
+  return {
+    paneMs: paneMsOf(plan, table),
+    windowMs: lengths.length > 0 ? Math.min(...lengths) : 0,
+    maxAheadMs: isFollowed && !isTable(table) ? plan.settings.maxAheadMs : Infinity,
   }
 }
 

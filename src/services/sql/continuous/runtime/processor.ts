@@ -9,12 +9,11 @@ import { SLOTS_PER_STREAM, type Stream } from '../input/stream.ts'
 import { type TopicMetadata, topicMetadata } from '../input/topic-offsets.ts'
 import type { Admission } from '../input/waiting-records.ts'
 import { checkStateLimit } from '../operators/state-limit.ts'
-import type { StatementPlan } from '../plan/plan.ts'
+import type { Plan, StatementPlan } from '../plan/plan.ts'
 import { isTable, type TopicTable } from '../plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import { SessionWindows } from '../windows/session-windows.ts'
-import { limitFastPartitions } from '../windows/watermarks.ts'
 import type { RecordPosition } from '../windows/window-rows.ts'
 import { valueFailure } from '../workspace.ts'
 import type { Dataflow } from './dataflow.ts'
@@ -31,8 +30,8 @@ export class Processor {
   readonly #results: Results
   readonly #onFeed: (feed: Feed) => void
   readonly #batchSize: BatchSize
-  /** The streams whose times matter to a statement, each with the tables that it waits for. */
-  readonly #timed = new Map<Stream, readonly KeyedTable[]>()
+  /** The streams that are joined with the versions of tables, each with those tables. */
+  readonly #joined = new Map<Stream, readonly KeyedTable[]>()
 
   /** `onFeed` is called with the feed of each new partition. */
   constructor(client: KafkaClient, flow: Dataflow, results: Results, onFeed: (feed: Feed) => void) {
@@ -45,8 +44,7 @@ export class Processor {
       const own = flow.chains.filter(({ statement }) => statement.streams.has(stream.table))
       const joined = own.flatMap(({ statement }) => statement.versions.map(({ table }) => table))
       const tables = flow.tables.filter(({ table }) => joined.includes(table))
-      if (tables.length > 0 || own.some(({ windowed }) => windowed?.isByClock === false))
-        this.#timed.set(stream, tables)
+      if (tables.length > 0) this.#joined.set(stream, tables)
     }
   }
 
@@ -73,7 +71,7 @@ export class Processor {
           ({ watermark, feed }) =>
             watermark !== NO_WATERMARK || (table.watermark && (feed.quietMs === 0 || feed.isHeld)),
         )
-        .map(({ sharedWatermark }) => sharedWatermark),
+        .map(({ watermark }) => watermark),
     )
     const behind = [
       ...watermarks,
@@ -118,8 +116,6 @@ export class Processor {
     }
     this.#batchSize.adapt(batches)
     const nowMs = this.#client.world.clock.now()
-    for (const { partitions } of this.#timed.keys())
-      limitFastPartitions(partitions, nowMs, plan.settings.maxAheadMs)
     for (const statement of windowed) await statement.readClock(nowMs)
     const moving = chains.filter(
       (chain) => chain.windowed && chain.nextProgress() !== chain.windowed.progress,
@@ -157,19 +153,21 @@ export class Processor {
     return new Batch(feeds, this.#batchSize.bytes, keepsRecords || stream.parser.needsRecords)
   }
 
-  #admissionOf(stream: Stream): Admission {
+  #admissionOf(stream: Stream, tables: readonly KeyedTable[]): Admission {
     const { clock } = this.#client.world
-    const { maxAheadMs, maxFutureMs } = this.#flow.plan.settings
-    const [tables = [], { watermark }] = [this.#timed.get(stream), stream.table]
+    const { watermark } = stream.table
+    const latestMs = clock.now() + this.#flow.plan.settings.maxFutureMs
+    const fed = topicsFedBy(this.#flow.plan, stream.table)
+    // Waiting for a table that the stream itself fills would keep that table from moving.
+    const awaited = tables.map((keyed) => ({ keyed, isFed: fed.has(keyed.table.topic) }))
     return {
-      maxAheadMs,
-      delayMs: watermark?.delayMs ?? 0,
-      nowMs: clock.now(),
       monotonicMs: clock.monotonicMs(),
-      latestMs: clock.now() + maxFutureMs,
       awaitedTable(time, timestampMs) {
-        for (const keyed of tables) {
-          if (keyed.watermark?.hasReached(watermark ? time : timestampMs, timestampMs) === false)
+        if (time > latestMs) return undefined
+        const joinedMs = watermark ? time : timestampMs
+        for (const { keyed, isFed } of awaited) {
+          if (isFed) keyed.watermark?.pass(joinedMs)
+          else if (keyed.watermark?.hasReached(joinedMs, timestampMs) === false)
             return keyed.table.topic
         }
         return undefined
@@ -178,11 +176,14 @@ export class Processor {
   }
 
   async #admitWaiting(): Promise<void> {
-    const streams = [...this.#timed.keys()]
-    const waits = streams.flatMap(({ partitions }) => partitions.map(({ waiting }) => waiting.wait))
-    if (waits.some((wait) => wait?.table !== undefined)) await this.readTables()
-    for (const stream of streams)
-      await stream.admitWaiting(this.#admissionOf(stream), this.#batchSize.bytes)
+    const isHeld = ({ partitions }: Stream) =>
+      partitions.some(({ waiting }) => waiting.wait !== undefined)
+    if (![...this.#joined.keys()].some(isHeld)) return
+    await this.readTables()
+    for (const [stream, tables] of this.#joined) {
+      const admission = this.#admissionOf(stream, tables)
+      for (const { feed, waiting } of stream.partitions) waiting.admit(feed, admission)
+    }
   }
 
   /** Tells the streams of their late records, whose numbers are given by slot. */
@@ -207,10 +208,13 @@ export class Processor {
 
   async #process(stream: Stream, batch: Batch): Promise<RecordPosition[]> {
     const { plan, texts, chains } = this.#flow
-    const [read, admission] = [stream.countNew(batch), this.#admissionOf(stream)]
+    const { clock } = this.#client.world
+    const read = stream.countNew(batch)
     this.#results.counts.read += read
-    stream.lateShare.add(read, 0, admission.monotonicMs)
-    await stream.load(batch, admission.latestMs, this.#timed.has(stream) ? admission : undefined)
+    stream.lateShare.add(read, 0, clock.monotonicMs())
+    const tables = this.#joined.get(stream)
+    const admission = tables && this.#admissionOf(stream, tables)
+    await stream.load(batch, clock.now() + plan.settings.maxFutureMs, admission)
     for (const chain of chains) {
       const { kind, streams, reads, windows, sink, query, at } = chain.statement
       for (const collect of chain.collectors((input) => input.streams.has(stream.table))) {
@@ -292,4 +296,19 @@ export class Processor {
       })
     }
   }
+}
+
+/** Returns the topics that the script writes from a stream, directly or through other topics. */
+function topicsFedBy({ statements }: Plan, stream: TopicTable): Set<string> {
+  const fed = new Set<string>()
+  const follow = (from: string) => {
+    for (const { streams, sink } of statements) {
+      if (sink.topic === undefined || fed.has(sink.topic)) continue
+      if (![...streams].some(({ topic }) => topic === from)) continue
+      fed.add(sink.topic)
+      follow(sink.topic)
+    }
+  }
+  follow(stream.topic)
+  return fed
 }

@@ -43,15 +43,23 @@ export function timeFindings(flow: Dataflow, clock: Pick<Clock, 'monotonicMs'>):
     ...flow.tables.flatMap(({ table, watermark }) => (watermark?.wasBehind ? behind(table) : [])),
     ...flow.streams.flatMap((stream) => [
       ...lossesOf(stream),
+      ...(stream.partitions.some(({ hasSuspects }) => hasSuspects) ? [suspects(stream)] : []),
       ...stream.partitions.flatMap((each) => waitOf(each, flow, clock.monotonicMs())).slice(0, 1),
     ]),
   ]
 }
 
 function behind({ topic: subject }: { readonly topic: string }): Finding {
-  const text = `the table in ${subject} was taken for idle, but was behind. Records may have been joined with its older versions`
-  const choice = "A longer 'scan.watermark.idle-timeout' of the table makes later records wait."
+  const text = `the table in ${subject} got a version after records of its time were joined. They may have its older versions`
+  const choice =
+    "If the table was taken for idle, a longer 'scan.watermark.idle-timeout' makes later records wait."
   return { kind: 'wrong-values', subject, text, choices: [choice] }
+}
+
+function suspects({ table: { topic: subject } }: Stream): Finding {
+  const text = `${subject} has suspect times, which are far ahead. They count, but close no window. If they should, SET 'ottla.max-ahead' = '1 d', or more`
+  const until = 'the query starts again while its watermark moves'
+  return { kind: 'advice', subject, text, until, isRechecked: true }
 }
 
 function lossesOf({ table: { topic: subject }, isStuck, lateShare }: Stream): Finding[] {
@@ -71,23 +79,15 @@ function lossesOf({ table: { topic: subject }, isStuck, lateShare }: Stream): Fi
 
 function waitOf({ waiting, feed }: StreamPartition, flow: Dataflow, nowMs: number): Finding[] {
   const { wait } = waiting
-  if (wait === undefined) return []
+  const table = flow.tables.find((each) => each.table.topic === wait?.table)?.table
+  if (wait === undefined || table === undefined) return []
+  const usualMs = table.idleMs + (table.watermark?.delayMs ?? 0)
+  if (nowMs - wait.sinceMs < usualMs + STANDSTILL_MS) return []
   const subject = partitionKey(feed)
-  const stands = `${subject} stands still at offset ${wait.offset}`
   const time = Number.isNaN(wait.time) ? '' : ` ${timestampText(BigInt(wait.time), 3, 'Z')}`
-  const table = flow.tables.find((each) => each.table.topic === wait.table)?.table
-  if (table !== undefined) {
-    const usualMs = table.idleMs + (table.watermark?.delayMs ?? 0)
-    if (nowMs - wait.sinceMs < usualMs + STANDSTILL_MS) return []
-    const text = `${stands}: the table in ${table.topic} is not idle, and its watermark has not reached the record's time${time}`
-    const choice = `A lower 'scan.watermark.idle-timeout' of the table goes on sooner, with the versions that it has then.`
-    return [standstill(subject, text, choice)]
-  }
-  if (!wait.isInFuture) return []
-  const text = `${stands}: the record's time${time} is in the future, so it waits for the clock or for later records. If such times are right, raise 'ottla.max-ahead'`
-  const holdsOthers = (feed.lag ?? 0) > 1 && nowMs - wait.sinceMs >= STANDSTILL_MS
-  const finding = standstill(subject, text, 'Waiting loses no record.')
-  return [holdsOthers ? finding : { ...finding, kind: 'advice' }]
+  const text = `${subject} stands still at offset ${wait.offset}: the table in ${table.topic} is not idle, and its watermark has not reached the record's time${time}`
+  const choice = `A lower 'scan.watermark.idle-timeout' of the table goes on sooner, with the versions that it has then.`
+  return [standstill(subject, text, choice)]
 }
 
 function standstill(subject: string, text: string, choice: string): Finding {

@@ -15,36 +15,14 @@ export function progressOf(partitions: readonly StreamPartition[], before: Progr
   if (partitions.every(({ feed }) => feed.isAtEnd))
     return { watermark: LAST_WATERMARK, turn: LAST_TURN }
   const first = slowest(partitions)
-  const [watermark, turn] = [
-    first?.sharedWatermark ?? latestOf(partitions),
-    first?.slot ?? LAST_TURN,
-  ]
+  const { watermark, slot: turn } = first ?? { watermark: latestOf(partitions), slot: LAST_TURN }
   const isAhead =
     watermark > before.watermark || (watermark === before.watermark && turn > before.turn)
   return isAhead ? { watermark, turn } : before
 }
 
 export function latestOf(partitions: readonly StreamPartition[]): number {
-  return partitions.reduce((most, each) => Math.max(most, each.sharedWatermark), NO_WATERMARK)
-}
-
-/**
- * Keeps the partitions of a stream whose times are in the future from closing windows for the
- * others while those are idle. A partition with a single fast clock has no record that disputes it.
- */
-export function limitFastPartitions(
-  partitions: readonly StreamPartition[],
-  nowMs: number,
-  maxAheadMs: number,
-): void {
-  const isFast = ({ time, leadMs = 0 }: StreamPartition) =>
-    Math.max(leadMs, time - nowMs) > maxAheadMs
-  for (const partition of partitions) partition.ceiling = Infinity
-  const latest = latestOf(partitions.filter((each) => !isFast(each)))
-  if (latest === NO_WATERMARK) return
-  // The ceiling moves by the second, since each move is a commit.
-  const ceiling = Math.max(latest, Math.floor((nowMs - maxAheadMs) / 1_000) * 1_000)
-  for (const partition of partitions.filter(isFast)) partition.ceiling = ceiling
+  return partitions.reduce((most, { watermark }) => Math.max(most, watermark), NO_WATERMARK)
 }
 
 /** Returns the partition that holds the watermark back. `partitions` are sorted by slot. */
@@ -52,7 +30,7 @@ export function slowest(partitions: readonly StreamPartition[]): StreamPartition
   let found: StreamPartition | undefined
   for (const partition of partitions) {
     if (partition.feed.isAtEnd || partition.isIdle) continue
-    if (found === undefined || partition.sharedWatermark < found.sharedWatermark) found = partition
+    if (found === undefined || partition.watermark < found.watermark) found = partition
   }
   return found
 }

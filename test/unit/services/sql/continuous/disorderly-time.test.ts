@@ -1,6 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { KafkaClient } from '../../../../../src/client/kafka-client.ts'
-import type { QueryStatus } from '../../../../../src/services/sql/continuous/contract.ts'
+import {
+  type QueryStatus,
+  resourcesOf,
+} from '../../../../../src/services/sql/continuous/contract.ts'
 import {
   BOUNDED,
   clusterWith,
@@ -21,7 +24,6 @@ const alerts = ({ findings }: QueryStatus) => findings.filter(({ kind }) => kind
 const counting = (options = '', target = 'out') => `CREATE TABLE t (${TIMED}) ${options};
   INSERT INTO ${target} SELECT COUNT(*) AS n FROM TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE)
   GROUP BY window_start, window_end`
-const IDLE = "WITH ('scan.watermark.idle-timeout' = '100 ms')"
 /** A full minute, half an hour ago. */
 const START = Math.floor(Date.now() / MINUTE) * MINUTE - 30 * MINUTE
 
@@ -49,8 +51,7 @@ it('an as-of join waits for the watermark of its table, also across a restart', 
   expect(await first.until(({ read }) => read === 3)).toMatchObject({ written: 1, lag: 2 })
   await first.stop()
   const second = started(client, joining('1 h'))
-  // A time from a fast clock does not end the wait, once another has followed it.
-  await send(client, 'rates', [rate('eur', 2, 7_200), rate('usd', 120, 20)])
+  await send(client, 'rates', [rate('usd', 120, 20)])
   await second.until(() => true)
   await send(client, 'rates', [rate('chf', 95, 20), rate('usd', 130, 26)])
   expect(await second.until(({ lag, written }) => lag === 0 && written > 1)).toMatchObject({
@@ -74,11 +75,12 @@ it('a seldom written table holds no join, and may yet be just behind', async () 
 
 it('a table that was taken for idle alerts only if it was behind', async () => {
   const client = await clusterWith({ t: 1, rates: 1 })
-  await send(client, 'rates', [rate('usd', 110, 10)])
+  await send(client, 'rates', [rate('eur', 1, -900), rate('usd', 110, 10)])
   await send(client, 't', [order('usd', 30)])
   const run = started(client, joining('10 ms'))
   await run.until(({ written }) => written === 1)
-  await send(client, 'rates', [rate('usd', 110, 10), rate('usd', 120, 40)])
+  // The table is published again, with a row that is far older.
+  await send(client, 'rates', [rate('eur', 1, -900), rate('usd', 110, 10), rate('usd', 120, 40)])
   await send(client, 't', [order('usd', 60)])
   expect(alerts(await run.until(({ written }) => written === 2))).toEqual([])
   await send(client, 'rates', [rate('usd', 130, 50)])
@@ -86,6 +88,79 @@ it('a table that was taken for idle alerts only if it was behind', async () => {
   expect(alerts(await run.until(({ written }) => written === 3))).toMatchObject([
     { kind: 'wrong-values', subject: 'rates' },
   ])
+})
+
+it('a fast clock in a table ends no wait, once a right time has followed it', async () => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  const now = Math.floor(Date.now() / SECOND)
+  await send(client, 'rates', [rate('eur', 1, now + 7_200), rate('usd', 110, now)])
+  await send(client, 't', [order('usd', now + 2)])
+  const run = started(client, joining('1 h'))
+  await run.until(({ read }) => read === 1)
+  await send(client, 'rates', [rate('usd', 120, now + 1), rate('usd', 130, now + 9)])
+  await run.until(({ written }) => written === 1)
+  expect(await valuesIn(client)).toEqual(['usd 120'])
+})
+
+it.each([
+  ['a fast clock holds no join', 0, 'usd 110'],
+  ['times of another zone wait for their table', 9 * 3_600, 'usd 120'],
+])('%s', async (_, zone, expected) => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  const now = Math.floor(Date.now() / SECOND) + zone
+  await send(client, 'rates', [rate('usd', 110, now)])
+  const record = recordOf('t', order('usd', now + 7_200))
+  await store(client, [{ ...record, timestampMs: Date.now() - MINUTE }])
+  const run = started(client, joining('1 h'))
+  await run.until(({ read }) => read === 1)
+  await send(client, 'rates', [rate('usd', 120, now + 1), rate('usd', 130, now + 7_209)])
+  await run.until(({ written }) => written === 1)
+  expect(await valuesIn(client)).toEqual([expected])
+})
+
+it.each(["WITH ('key.format' = 'raw',", 'WITH ('])(
+  'a delete moves the time of a table %s …)',
+  async (options) => {
+    const client = await clusterWith({ t: 1, rates: 1 })
+    const written = (k: string, value: unknown, afterMs: number) => ({
+      ...recordOf('rates', value, 0, options.includes('raw') ? k : JSON.stringify({ k })),
+      timestampMs: START + afterMs,
+    })
+    await store(client, [written('usd', { k: 'usd' }, 0), written('eur', null, 2)])
+    await store(client, [{ ...recordOf('t', { k: 'usd', ts: START + 1 }), timestampMs: START }])
+    const run = started(
+      client,
+      `CREATE TABLE rates (k STRING PRIMARY KEY NOT ENFORCED, ts TIMESTAMP_LTZ(3) METADATA FROM 'timestamp',
+        WATERMARK FOR ts AS ts) ${options} 'scan.watermark.idle-timeout' = '1 h');
+      CREATE TABLE t (k STRING, ${TIMED});
+      INSERT INTO out SELECT t.k FROM t JOIN rates FOR SYSTEM_TIME AS OF t.ts ON t.k = rates.k`,
+    )
+    expect(await run.until(({ read }) => read === 1)).toMatchObject({ written: 1 })
+  },
+)
+
+it('a busy table whose time stands still is idle', async () => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  const update = () => send(client, 'rates', [rate('eur', 1, -900), rate('usd', 110, 10)])
+  await update()
+  await send(client, 't', [order('usd', 30)])
+  const run = started(client, joining('3 s'))
+  const write = () => update().then(() => run.until(() => true))
+  await expect.poll(write, { timeout: 20_000 }).toMatchObject({ written: 1 })
+  expect(alerts(await write())).toEqual([])
+})
+
+it('a stream does not wait for a table that it fills itself', async () => {
+  const client = await clusterWith({ t: 1, between: 1, rates: 1 })
+  await send(client, 't', [order('usd', 30)])
+  const run = started(
+    client,
+    `${joining('1 h', 'LEFT JOIN')}; CREATE TABLE steps (k STRING, ts TIMESTAMP_LTZ(3)) WITH ('topic' = 'between');
+    INSERT INTO steps SELECT k, ts FROM t; INSERT INTO rates SELECT k, 1, ts FROM steps`,
+  )
+  const status = await run.until((each) => alerts(each).length > 0)
+  expect(alerts(status)).toMatchObject([{ kind: 'wrong-values', subject: 'rates' }])
+  expect(await valuesIn(client)).toEqual(['usd '])
 })
 
 it('records that wait slow their stream at a limit, and all are joined', async () => {
@@ -123,66 +198,70 @@ it.each(['JOIN', 'LEFT JOIN'])('in a %s, a record whose version is gone is late'
   expect(await rowsIn(client, 'late')).toEqual([order('usd', 50)])
 })
 
-it.each([
-  ['now', Date.now() + 2 * HOUR, START],
-  ['a month ago', START - 718 * HOUR, START - 720 * HOUR],
-])(
-  'a fast clock %s makes no record late, live, after a restart and in a replay',
-  async (_, fast, start) => {
-    const client = await clusterWith({ t: 1 })
-    await send(client, 't', at(start))
-    const run = started(client, counting(IDLE))
-    await run.until(({ read }) => read === 1)
-    await send(client, 't', at(fast))
-    await run.until(({ read }) => read === 2)
-    await send(client, 't', at(start + 1, start + 2, start + 3))
-    expect(await run.until(({ read, lag }) => read === 5 && lag === 0)).toMatchObject({
-      lastUnreadable: expect.stringMatching(/^offset 1 .*ottla.max-ahead/),
-    })
-    await run.stop()
-    await send(client, 't', at(start + 4, start + MINUTE))
-    const outcome = { read: 7, late: 0, unreadable: 1 }
-    expect((await printed(client, counting(BOUNDED))).status).toMatchObject(outcome)
-    expect(
-      (await printed(client, counting(BOUNDED, 'again'), { name: 'again' })).status,
-    ).toMatchObject(outcome)
-    for (const topic of ['out', 'again']) expect(await valuesIn(client, topic)).toEqual(['5', '1'])
-  },
-)
-
-it('the records that vote may be in later batches and fetches', async () => {
-  const client = await clusterWith({ t: 2 })
-  const times = [0, 2 * HOUR, 1, 2, 3, 3 * HOUR, 3 * HOUR + 1]
-  for (const partition of [0, 1]) {
-    for (const ts of times) await send(client, 't', [{ ts, pad: 'x'.repeat(400_000) }], partition)
-  }
-  const { status } = await printed(client, counting(BOUNDED), {
-    limits: { memoryBytes: 32 * 2 ** 20 },
-  })
-  expect(status).toMatchObject({ read: 14, late: 0, unreadable: 2 })
-  expect(await valuesIn(client)).toEqual(['8', '4'])
-})
-
-it('each record after a weekend closes the windows, and all wait together', async () => {
+it('a fast clock counts and makes no record late, also after a restart with other settings', async () => {
   const client = await clusterWith({ t: 1 })
-  hurry(client, 5)
-  await send(client, 't', at(...Array.from({ length: 50 }, (_, n) => START + (n - 50) * 60 * HOUR)))
-  const status = await started(client, counting()).until(({ written }) => written > 0)
-  expect(status).toMatchObject({ written: 49, unreadable: 0, findings: [] })
+  const fast = Date.now() + 2 * HOUR
+  await send(client, 't', at(START, fast, START + 1, fast, START + 2))
+  const run = started(client, counting())
+  await run.until(({ read }) => read === 5)
+  await run.stop()
+  await send(client, 't', at(START + 3))
+  const { status } = await printed(client, `SET 'ottla.max-ahead' = '1 d'; ${counting(BOUNDED)}`)
+  expect(status).toMatchObject({ read: 6, late: 0, unreadable: 0 })
+  expect(await valuesIn(client)).toEqual(['4', '2'])
 })
 
-it('a fast clock with a partition of its own closes no window of idle ones', async () => {
+it('a restart has all suspect records, however many there were', async () => {
   const client = await clusterWith({ t: 2 })
-  const now = Date.now()
-  await send(client, 't', at(now), 0)
-  await send(client, 't', at(now + 2 * HOUR, now + 2 * HOUR + 1), 1)
-  const run = started(client, counting(IDLE))
-  await run.until(({ read, lag }) => read === 3 && lag === 0)
-  // This is read when the other partition has long been idle.
-  await send(client, 't', at(now + 2 * HOUR + 2), 1)
-  await run.until(({ read }) => read === 4)
-  await send(client, 't', at(now + 1), 0)
-  expect(await run.until(({ read }) => read === 5)).toMatchObject({ late: 0, written: 0 })
+  const records = Array.from({ length: 150 }, (_, n) => START - (150 - n) * HOUR).flatMap((ts) =>
+    at(ts, ts + 30 * MINUTE, ts + 1).map((each) => ({ ...recordOf('t', each), timestampMs: ts })),
+  )
+  await store(client, records)
+  // The silent partition keeps all windows open.
+  const run = started(client, counting())
+  await run.until(({ read }) => read === records.length)
+  await run.stop()
+  const states = await rowsIn(client, resourcesOf('test').stateTopic)
+  expect(states.at(-1)).toHaveProperty('streams.0.partitions.0.suspected.length', 100)
+  await printed(client, counting(BOUNDED))
+  expect(await valuesIn(client)).toEqual(Array(150).fill(['2', '1']).flat())
+})
+
+it('a test that closes its windows from the future is told the remedy', async () => {
+  const client = await clusterWith({ t: 1 })
+  await send(client, 't', at(Date.now(), Date.now() + HOUR))
+  const told = await started(client, counting()).until(({ read }) => read === 2)
+  expect(told).toMatchObject({ written: 0, lag: 0, findings: [{ kind: 'advice' }] })
+  const [remedy] = /SET '\S+' = '.*?'/.exec(String(told.warning)) ?? []
+  const mended = started(client, `${remedy}; ${counting('', 'again')}`, { name: 'again' })
+  expect(await mended.until(({ read }) => read === 2)).toMatchObject({ written: 1, findings: [] })
+})
+
+it('no time is suspect if no statement follows the watermark', async () => {
+  const client = await clusterWith({ t: 1 })
+  await send(client, 't', at(Date.now(), Date.now() + HOUR))
+  const { status } = await printed(client, `CREATE TABLE t (${TIMED}) ${BOUNDED}; SELECT * FROM t`)
+  expect(status).toMatchObject({ written: 2, findings: [] })
+})
+
+it('each record after a weekend closes the windows', async () => {
+  const client = await clusterWith({ t: 1 })
+  await send(client, 't', at(...Array.from({ length: 50 }, (_, n) => START + (n - 50) * 60 * HOUR)))
+  const status = await started(client, counting()).until(({ read }) => read === 50)
+  expect(status).toMatchObject({ written: 49, findings: [] })
+})
+
+it.each([
+  ['MINUTE', 150],
+  ['DAY', 0],
+])('an unsorted file by the %s loses at most its first day', async (unit, late) => {
+  const client = await clusterWith({ t: 1 })
+  const day = (n: number) =>
+    [1_439, ...Array(150).keys()].map((minute) => n * 24 * HOUR + minute * MINUTE)
+  await send(client, 't', at(-1, ...day(0), ...day(1), ...day(2)))
+  const { status } = await printed(client, counting(BOUNDED).replace('MINUTE', unit))
+  expect(status.late).toBe(late)
+  expect(status.warning?.includes('suspect') ?? false).toBe(late > 0)
 })
 
 it('a query that is stuck in the future says so, and its remedy works', async () => {
@@ -250,7 +329,8 @@ it('a table that holds its stream alerts', async () => {
       alert ??= alerts(status)[0]?.text
     },
   })
-  const write = () => send(client, 'rates', [rate('usd', 1, 0)]).then(() => alert)
+  let ts = 0
+  const write = () => send(client, 'rates', [{ k: 'usd', ts: ts++ }]).then(() => alert)
   await expect.poll(write, { timeout: 30_000 }).toMatch(/^t-0 stands still .* rates is not idle/)
 })
 
