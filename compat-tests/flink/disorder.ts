@@ -2,6 +2,7 @@
 // equal times and busy keys. What differs is asserted too, and is in docs/guides/flink.md.
 import { deepEqual, ok } from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { SeededRandom } from '../../test/sim/seeded-random.ts'
 import { check } from '../runner/check.ts'
 import { until } from '../servers/until.ts'
 import type { Engines } from './expressions.ts'
@@ -13,8 +14,13 @@ const TTL_MS = 8_000
 const START_MS = Math.floor(Date.now() / 60_000) * 60_000 - 3_600_000
 const timed = (seconds: number) =>
   `ts TIMESTAMP_LTZ(3), WATERMARK FOR ts AS ts - INTERVAL '${seconds}' SECOND`
-const counts = (table: string) => `SELECT MIN(id) AS id, COUNT(*) AS n
-  FROM TUMBLE(TABLE ${table}, DESCRIPTOR(ts), INTERVAL '1' MINUTE) GROUP BY window_start, window_end`
+const counts = (table: string, unit = 'MINUTE') => `SELECT MIN(id) AS id, COUNT(*) AS n
+  FROM TUMBLE(TABLE ${table}, DESCRIPTOR(ts), INTERVAL '1' ${unit}) GROUP BY window_start, window_end`
+const [HOUR, DAY] = [3_600, 86_400]
+/** A midnight ten days ago, in seconds after `START_MS`. */
+const MIDNIGHT = -10 * DAY - ((START_MS / 1_000) % DAY)
+const range = (count: number) => [...Array(count).keys()]
+const totalOf = (rows: readonly string[]) => rows.reduce((sum, row) => sum + JSON.parse(row).n, 0)
 
 type Event = readonly [id: number, second?: number, partition?: number, k?: string]
 
@@ -69,6 +75,72 @@ const SCENES: Readonly<Record<string, Scene>> = {
         await send('readings', ...(second % 10 === 1 ? wrong : []), ...everywhere(second))
       }
       assertSameRows(...(await rowsWith('readings', 120)))
+    },
+  },
+  unsorted: {
+    what: 'an unsorted file counts as in Flink by the day, and more by the hour',
+    topics: { departures: 1 },
+    tables: `CREATE TABLE departures (id INT, ${timed(60)});`,
+    queries: { days: counts('departures', 'DAY'), hours: counts('departures', 'HOUR') },
+    async play({ send, rowsWith }) {
+      // Like a file of flights: each day after the first begins with a delayed one of its evening.
+      const random = new SeededRandom(1)
+      const flights = range(6).flatMap((day) =>
+        [...(day > 0 ? [1_439] : []), ...range(300).map((n) => 300 + 3 * n - random.below(20))].map(
+          (minute): Event => [day, MIDNIGHT + day * DAY + minute * 60],
+        ),
+      )
+      const last = range(100).map((): Event => [6, MIDNIGHT + 6 * DAY + HOUR])
+      await send('departures', ...flights, ...last, ...last.map((): Event => [7, 0]))
+      const [days, flinksDays] = await rowsWith('days', 6)
+      assertSameRows(days, flinksDays)
+      deepEqual(totalOf(days), flights.length + last.length)
+      const [ours = 0, flinks = 0] = (await rowsWith('hours', 6)).map(totalOf)
+      ok(ours > 1_500 && flinks < 500, `the hours count ${ours}, and ${flinks} in Flink`)
+    },
+  },
+  newest: {
+    what: 'a feed that is newest first has the rows of Flink',
+    topics: { quakes: 1 },
+    tables: `CREATE TABLE quakes (id INT, ${timed(5)});`,
+    queries: { hourly: counts('quakes', 'HOUR'), minutely: counts('quakes') },
+    async play({ send, rowsWith }) {
+      for (const hour of range(24)) {
+        const newest = MIDNIGHT + hour * HOUR + 3_500
+        await send('quakes', ...range(10).map((n): Event => [hour, newest - n * 360]))
+      }
+      await send('quakes', [24, 0])
+      const [ours, flinks] = await rowsWith('hourly', 23)
+      assertSameRows(ours, flinks)
+      deepEqual(totalOf(ours), 240)
+      assertSameRows(...(await rowsWith('minutely', 23)))
+    },
+  },
+  backfill: {
+    what: 'a backfill costs no live record, in windows, a join and a copy',
+    topics: { sales: 1, prices: 1 },
+    tables: `CREATE TABLE sales (id INT, k STRING, ${timed(5)});
+      CREATE TABLE prices (k STRING PRIMARY KEY NOT ENFORCED, id INT, ${timed(0)})
+      WITH ('key.format' = 'raw', 'scan.watermark.idle-timeout' = '10 min');`,
+    queries: {
+      sold: counts('sales'),
+      copied: 'SELECT id FROM sales',
+      valued: `SELECT s.id, p.id AS price FROM sales s
+        JOIN prices FOR SYSTEM_TIME AS OF s.ts p ON s.k = p.k`,
+    },
+    async play({ send, rowsWith }) {
+      await send('prices', [1, MIDNIGHT], [2, 2 * HOUR, 0, 'other'])
+      for (const id of range(40)) {
+        const old = range(10).map((n): Event => [-1, MIDNIGHT + 10 * id + n])
+        await send('sales', ...old, [id, HOUR - 600 + 6 * id])
+      }
+      await send('sales', [40, HOUR])
+      assertSameRows(...(await rowsWith('sold', 30)))
+      assertSameRows(...(await rowsWith('copied', 40)))
+      // Flink joins a record that is behind its watermark when that next moves.
+      const [ours, flinks] = await rowsWith('valued', 39)
+      const before = (rows: string[]) => rows.filter((row) => JSON.parse(row).id < 40)
+      assertSameRows(before(ours), before(flinks))
     },
   },
   silence: {
