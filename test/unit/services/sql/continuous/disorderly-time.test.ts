@@ -227,6 +227,28 @@ it('a restart has all suspect records, however many there were', async () => {
   expect(await valuesIn(client)).toEqual(Array(150).fill(['2', '1']).flat())
 })
 
+it('a restart has a suspect record that is later than one which was too far in the future', async () => {
+  const client = await clusterWith({ t: 1 })
+  const now = Date.now()
+  const script = (options = '') => `SET 'ottla.max-future' = '1 h'; ${counting(options)}`
+  await send(client, 't', at(START, now + 65 * MINUTE))
+  const run = started(client, script())
+  await run.until(({ read }) => read === 2)
+  const later = vi.spyOn(client.world.clock, 'now').mockReturnValue(now + 20 * MINUTE)
+  onTestFinished(() => later.mockRestore())
+  const records = at(now + 70 * MINUTE, now + 3 * HOUR).map((each) => recordOf('t', each))
+  await store(
+    client,
+    records.map((record) => ({ ...record, timestampMs: now })),
+  )
+  await run.until(({ read }) => read === 4)
+  await run.stop()
+  expect((await printed(client, script(BOUNDED))).status).toMatchObject({
+    written: 2,
+    unreadable: 2,
+  })
+})
+
 it('a test that closes its windows from the future is told the remedy', async () => {
   const client = await clusterWith({ t: 1 })
   await send(client, 't', at(Date.now(), Date.now() + HOUR))
