@@ -81,7 +81,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
     what: 'an unsorted file counts as in Flink by the day, and more by the hour',
     topics: { departures: 1 },
     tables: `CREATE TABLE departures (id INT, ${timed(60)});`,
-    queries: { days: counts('departures', 'DAY'), hours: counts('departures', 'HOUR') },
+    queries: { by_day: counts('departures', 'DAY'), by_hour: counts('departures', 'HOUR') },
     async play({ send, rowsWith }) {
       // Like a file of flights: each day after the first begins with a delayed one of its evening.
       const random = new SeededRandom(1)
@@ -92,10 +92,10 @@ const SCENES: Readonly<Record<string, Scene>> = {
       )
       const last = range(100).map((): Event => [6, MIDNIGHT + 6 * DAY + HOUR])
       await send('departures', ...flights, ...last, ...last.map((): Event => [7, 0]))
-      const [days, flinksDays] = await rowsWith('days', 6)
+      const [days, flinksDays] = await rowsWith('by_day', 6)
       assertSameRows(days, flinksDays)
       deepEqual(totalOf(days), flights.length + last.length)
-      const [ours = 0, flinks = 0] = (await rowsWith('hours', 6)).map(totalOf)
+      const [ours = 0, flinks = 0] = (await rowsWith('by_hour', 6)).map(totalOf)
       ok(ours > 1_500 && flinks < 500, `the hours count ${ours}, and ${flinks} in Flink`)
     },
   },
@@ -118,18 +118,18 @@ const SCENES: Readonly<Record<string, Scene>> = {
   },
   backfill: {
     what: 'a backfill costs no live record, in windows, a join and a copy',
-    topics: { sales: 1, prices: 1 },
+    topics: { sales: 1, tariffs: 1 },
     tables: `CREATE TABLE sales (id INT, k STRING, ${timed(5)});
-      CREATE TABLE prices (k STRING PRIMARY KEY NOT ENFORCED, id INT, ${timed(0)})
+      CREATE TABLE tariffs (k STRING PRIMARY KEY NOT ENFORCED, id INT, ${timed(0)})
       WITH ('key.format' = 'raw', 'scan.watermark.idle-timeout' = '10 min');`,
     queries: {
       sold: counts('sales'),
       copied: 'SELECT id FROM sales',
       valued: `SELECT s.id, p.id AS price FROM sales s
-        JOIN prices FOR SYSTEM_TIME AS OF s.ts p ON s.k = p.k`,
+        JOIN tariffs FOR SYSTEM_TIME AS OF s.ts p ON s.k = p.k`,
     },
     async play({ send, rowsWith }) {
-      await send('prices', [1, MIDNIGHT], [2, 2 * HOUR, 0, 'other'])
+      await send('tariffs', [1, MIDNIGHT], [2, 2 * HOUR, 0, 'other'])
       for (const id of range(40)) {
         const old = range(10).map((n): Event => [-1, MIDNIGHT + 10 * id + n])
         await send('sales', ...old, [id, HOUR - 600 + 6 * id])
