@@ -58,7 +58,11 @@ async function streamed(columns: string, options: string, records: readonly Reco
   )
   const source = await declareTable(new Binder(workspace, script, false), table!, 'shown')
   const parser = new RecordParser(workspace, source, new TopicDecoder(SCHEMAS, 'items'), undefined)
-  const stream = new Stream(workspace, source, parser, 0, 0)
+  const stream = new Stream(workspace, source, parser, 0, {
+    paneMs: 0,
+    windowMs: 0,
+    maxAheadMs: Infinity,
+  })
   await stream.create()
   await stream.start(client, { topicId: '', partitionCount: 1 }, undefined, true, () => {})
   const partition = stream.partitions[0]!
@@ -74,7 +78,7 @@ async function streamed(columns: string, options: string, records: readonly Reco
     reasons.push(...batch.unreadable.map(([, reason]) => reason))
     await stream.unload()
   }
-  return { rows, reasons, time: partition.time, warning: parser.findings[0]?.text }
+  return { rows, reasons, time: partition.watermark, warning: parser.findings[0]?.text }
 }
 
 it.each([
