@@ -1,7 +1,7 @@
 // Compares what the keys and aggregates of a script stand for with what its checkpoint has.
 import type { Finding } from '../../../notices/notice.ts'
 import { StateError } from '../contract.ts'
-import { scriptDigestOf } from '../plan/digest.ts'
+import { shortHash } from '../plan/digest.ts'
 import { ofScript } from '../plan/findings.ts'
 import type { Plan } from '../plan/plan.ts'
 import { type StateValue, stateValuesOf } from '../plan/state-lineage.ts'
@@ -17,14 +17,14 @@ export function storedLineageOf(plan: Plan): StoredLineage {
     id,
     [digest, ...conditions],
   ])
-  return { script: scriptDigestOf(plan.sql), values: Object.fromEntries(entries) }
+  return { script: shortHash(plan.sql.text), values: Object.fromEntries(entries) }
 }
 
 /** Throws `StateError` if a value of the state now stands for another. Returns the warnings. */
 export function checkLineage({ lineage: stored, counts }: Checkpoint, plan: Plan): Finding[] {
   if (stored === undefined || counts.read === 0) return []
   // The same script always goes on, even if an earlier release has planned it in another way.
-  if (stored.script === scriptDigestOf(plan.sql)) return []
+  if (stored.script === shortHash(plan.sql.text)) return []
   let changed: StateValue | undefined
   for (const value of stateValuesOf(plan)) {
     const [digest, ...before] = stored.values[value.id] ?? []

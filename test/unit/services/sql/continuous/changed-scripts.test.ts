@@ -103,6 +103,7 @@ it.each<[string, string, string, string, string]>([
     'shop AS x',
     'key',
   ],
+  ['a blank in a text', keyedBy("LENGTH(weight || ' ')"), "' '", "''", 'key'],
   ['a field of a row', keyedBy('place.x'), 'place.x', 'place.y', 'key'],
   ['a method', keyedBy('customer.abs()'), 'customer.abs', 'shop.abs', 'key'],
   ['UNNEST', keyedBy('tag', 'sales, UNNEST(tags) AS t (tag)'), '(tags)', '([shop])', 'key'],
