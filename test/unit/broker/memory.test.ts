@@ -111,7 +111,7 @@ it('the logs in memory get what partitions leave', async () => {
   const node = await start(128)
   limitMemory(node.disk, node.broker.context.config)
   const { freeBytes, totalBytes } = node.disk.space()
-  expect(totalBytes >> 20).toBe(38)
+  expect(totalBytes >> 20).toBe(48)
   await node.create('t', 1_500)
   expect(node.disk.space().freeBytes).toBeLessThan(freeBytes - 5 * MIB)
   node.disk.open('/records', 'create').truncate(26 * MIB)

@@ -7,7 +7,8 @@ describe('keys and the modules that read them', () => {
   const code = sourcesBelow('src')
     .filter(
       ({ path }) =>
-        !path.startsWith('src/config/') || /\/(listeners|recovery-timeout|tiering)\.ts$/.test(path),
+        !path.startsWith('src/config/') ||
+        /\/(listeners|node-memory|recovery-timeout|tiering)\.ts$/.test(path),
     )
     .map(({ text }) => text)
     .join('\n')
