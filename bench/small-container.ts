@@ -9,8 +9,8 @@
  * that DOCKER_HOST names. With --cgroup, it runs in a new cgroup below that one. Otherwise it is told
  * its bound, and only watched. Without --image, nodes run on Node 24. Needs Linux and openssl.
  *
- * --against first fills that release to 80 % of a cgroup, or until the pages of its program would no
- * longer fit. This build must then take as much.
+ * --against first fills that release to 80 % of a cgroup, without the pages of its program. This build
+ * must then take as much.
  * Fails if a node dies, exceeds its bound, or refuses while it has less than 60 % of it.
  */
 
@@ -18,7 +18,6 @@ import { ok } from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { PROGRAM_BYTES } from '../src/config/memory-budgets.ts'
 import { printLine, temporaryFolder } from './measuring.ts'
 import { builtRelease } from './releases.ts'
 import * as fills from './small-container/fills.ts'
@@ -209,7 +208,7 @@ async function measure(scenario: Scenario, times: number, place: Place) {
 
 async function check(load: string, scenario: Scenario, times: number, folder: string) {
   const place = { mib, image, cgroup, folder, checkout: CHECKOUT, stopMib: Infinity }
-  const stopMib = Math.min(CARRIED_SHARE * mib, mib - PROGRAM_BYTES / 2 ** 20)
+  const stopMib = CARRIED_SHARE * mib
   const release = against && { checkout: builtRelease(against), stopMib }
   const carried = release ? (await measure(scenario, times, { ...place, ...release })).count : 0
   const result = await measure(scenario, times, place)

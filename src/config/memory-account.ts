@@ -1,7 +1,7 @@
 // One account for all that accumulates in a node. Its use is estimated from counts, so that a deletion
 // makes room at once, and is corrected by measurements where the node has its process to itself.
 import { KIB, MIB } from './keys/row.ts'
-import { AMPLE_BYTES, MEMORY_KEY, PROGRAM_BYTES } from './memory-budgets.ts'
+import { AMPLE_BYTES, MEMORY_KEY } from './memory-budgets.ts'
 
 /** The memory of one unit of each kind, as `bench/heap-at-limits.ts` measures it. */
 export const UNIT_BYTES = {
@@ -9,7 +9,7 @@ export const UNIT_BYTES = {
   'ottla.groups.max': 2_400,
   'ottla.offsets.memory.max.bytes': 0.65,
   'share group states': 500,
-  'ottla.group.memory.max.bytes': 0.65,
+  'ottla.group.memory.max.bytes': 1.25,
   'ottla.producer.ids.max': 500,
   'ottla.transactional.ids.max': 300,
   'max.connections': 1,
@@ -36,6 +36,8 @@ const COORDINATED: readonly Accumulating[] = [
 
 /** The shares of the bound and of the heap at which they are used up. */
 const [FULL_BOUND, FULL_HEAP] = [0.84, 0.92]
+/** What a full node leaves for garbage, and for the pages of its program that are in use. */
+const LEAST_LEFT_BYTES = 32 * MIB
 /** What an idle node has, without the pages of its program, and the part of it in the heap. */
 const [IDLE_BYTES, IDLE_HEAP_BYTES] = [32 * MIB, 24 * MIB]
 /**
@@ -85,8 +87,7 @@ interface Use {
 /** Returns the size of the account within a bound. */
 export function accountBytesOf(boundBytes: number): number {
   if (boundBytes >= AMPLE_BYTES) return Infinity
-  // A container that has no room for the pages of the program reads them again and again.
-  const fullBytes = Math.min(FULL_BOUND * boundBytes, boundBytes - PROGRAM_BYTES)
+  const fullBytes = Math.min(FULL_BOUND * boundBytes, boundBytes - LEAST_LEFT_BYTES)
   return Math.max(16 * MIB, fullBytes - IDLE_BYTES)
 }
 

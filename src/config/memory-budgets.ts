@@ -31,13 +31,21 @@ export type BufferKey = (typeof BUFFERS)[number][0]
 const [POOL, FETCH_SESSIONS] = [0.04, 0.08]
 const ALL_BUFFERS = BUFFERS.reduce((sum, [, share]) => sum + share, POOL + FETCH_SESSIONS)
 
-/** The shares of the bound in the process of the services. The three of MQTT have theirs together. */
-const OF_SERVICES: readonly Share[] = [
-  ['ottla.webhooks.buffer.bytes', 0.05],
-  ['ottla.mqtt.sessions.max.bytes', 1 / 3],
-  ['ottla.mqtt.subscriptions.max.bytes', 1 / 3],
-  ['ottla.mqtt.retained.max.bytes', 1 / 3],
-]
+const WEBHOOKS = 0.05
+export const MQTT_KEYS = [
+  'ottla.mqtt.sessions.max.bytes',
+  'ottla.mqtt.subscriptions.max.bytes',
+  'ottla.mqtt.retained.max.bytes',
+] as const
+/** The share of the bound that each of these may have at least, unless the broker has taken the room. */
+export const MQTT_SHARE = 0.075
+/** What the process of the services needs before it has a client, and for a byte of those keys. */
+const [SERVICES_IDLE_BYTES, MQTT_UNIT_BYTES] = [40 * MIB, 4]
+
+/** Returns what MQTT may keep, if the broker leaves so much of the account to the services. */
+export function mqttBytesIn(roomBytes: number): number {
+  return Math.floor((roomBytes - SERVICES_IDLE_BYTES) / MQTT_UNIT_BYTES)
+}
 
 /** What a node does besides serving clients from a disk. */
 export interface Duties {
@@ -66,7 +74,11 @@ export interface Budgets {
 }
 
 /** Returns the budgets of an empty node. From `AMPLE_BYTES` on, they limit nothing. */
-export function budgetsOf(bytes: number, { hasServices, storeBytes }: Duties): Budgets {
+export function budgetsOf(
+  bytes: number,
+  { hasServices, storeBytes }: Duties,
+  accountBytes = Infinity,
+): Budgets {
   const isAmple = bytes >= AMPLE_BYTES
   const boundBytes = isAmple ? Infinity : bytes
   const workingBytes = Math.max(MIN_WORKING_BYTES, boundBytes - IDLE_BYTES)
@@ -77,7 +89,9 @@ export function budgetsOf(bytes: number, { hasServices, storeBytes }: Duties): B
   if (storeBytes !== undefined) add(STORE_KEY, isAmple ? Infinity : storeBytes)
   if (hasServices) {
     add('ottla.services.memory.bytes', boundBytes / 2 + PROGRAM_BYTES)
-    for (const [key, share] of OF_SERVICES) add(key, share * boundBytes)
+    add('ottla.webhooks.buffer.bytes', WEBHOOKS * boundBytes)
+    const mqttBytes = Math.max(MQTT_SHARE * boundBytes, mqttBytesIn(accountBytes))
+    for (const key of MQTT_KEYS) add(key, mqttBytes)
   }
   return {
     keys,

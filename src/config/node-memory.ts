@@ -51,6 +51,7 @@ export class NodeMemory {
   readonly #heapBytes: () => number
   /** The replicas that other brokers have room for, by their last heartbeats. */
   readonly #partitionsOfOthers = new Map<number, number>()
+  #toldRoomBytes: number | undefined
 
   constructor(config: CheckedConfig, setBytes?: number, machine?: Machine, heap?: () => number) {
     this.#config = config
@@ -78,7 +79,11 @@ export class NodeMemory {
     const boundBytes = this.bound?.bytes ?? Infinity
     const isInMemory = this.#config.get('ottla.storage') === 'memory'
     const storeBytes = isInMemory ? this.#storeBytesIn(boundBytes) : undefined
-    return budgetsOf(boundBytes, { hasServices: this.machine?.hasServices ?? false, storeBytes })
+    return budgetsOf(
+      boundBytes,
+      { hasServices: this.machine?.hasServices ?? false, storeBytes },
+      accountBytesOf(boundBytes),
+    )
   })
 
   get budgets(): Budgets {
@@ -114,6 +119,15 @@ export class NodeMemory {
     return this.#account()
   }
 
+  /** What the broker leaves of the account to the services. Their process is told it. */
+  get roomForServices(): number {
+    return this.#toldRoomBytes ?? this.account.freeBytes + this.account.countOf('services')
+  }
+
+  set roomForServices(bytes: number) {
+    this.#toldRoomBytes = bytes
+  }
+
   #isSet(key: string): boolean {
     if (key === STORE_KEY && this.#config.isSet(STORE_PERCENT)) return true
     return isBrokerKey(key) && this.#config.isSet(key)
@@ -140,13 +154,13 @@ export class NodeMemory {
 
   /**
    * The limit on the memory for requests, or a negative number without one. A slow upload holds its
-   * memory for long, so requests also get what is free beyond all buffers.
+   * memory for long, so requests also get what is free beyond the buffers, which are never all full.
    */
   get requestBytes(): number {
     const key = 'queued.max.request.bytes'
     const bytes = this.bufferBytes(key)
     const { buffersBytes, keys } = this.budgets
-    const spareBytes = this.account.freeBytes - buffersBytes
+    const spareBytes = this.account.freeBytes - buffersBytes / 2
     if (!(spareBytes > 0) || bytes < 0 || this.#config.isSet(key)) return bytes
     const usual = Number(brokerKeyRows.get(key)?.default)
     return Math.min(usual, bytes + Math.floor(spareBytes / keys.get(key)!.unitBytes))

@@ -478,7 +478,8 @@ export class Connection implements SocketReceiver {
 
   /** Queues a response for sending, or closes the connection if the handler asked for that. */
   #deliver(outcome: Outcome): void {
-    if (outcome === NO_RESPONSE) this.reader.hasUsedAcksZero = true
+    // The reports of a follower get no response either.
+    if (outcome === NO_RESPONSE && !this.client.isFollower) this.reader.hasUsedAcksZero = true
     if (outcome === NO_RESPONSE || this.#isSocketClosed) return
     if (outcome === CLOSE_CONNECTION) {
       this.#closeBehindResponses('failure that acks=0 cannot report', {})

@@ -1,6 +1,7 @@
 import { assert, type BrokenInvariant } from '../../base/assert.ts'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { EVENT_HUBS } from '../../config/event-hubs.ts'
+import { MIB } from '../../config/keys/row.ts'
 import { acceptsUnknownHosts, advertisedNow, usesSasl, usesTls } from '../../config/listeners.ts'
 import { coalescedMs } from '../../env/coalescing.ts'
 import {
@@ -478,6 +479,9 @@ export class Server implements ConnectionHost<Connection> {
   readonly #endOfTick = (): void => {
     this.#endOfTickDue = false
     this.turn++
+    // Logs in memory can fill the account between two sweeps.
+    if (this.memory.usedBytes > MIB)
+      this.memory.limitBytes = requestMemoryBytes(this.#options.config)
     const toWork = this.#toWork
     if (toWork.length > 0) {
       this.#toWork = []

@@ -14,7 +14,7 @@ const BUSY_BYTES = 64 * KIB
 const MIN_TUNED_BYTES = 512 * KIB
 
 const DIRECTIONS = {
-  // Unlike SO_SNDBUF, this limit does not count bytes in flight, so a low one slows no link down.
+  // Unlike SO_SNDBUF, this limit does not count bytes in flight, so it does not slow a long link down.
   send: {
     key: 'socket.send.buffer.bytes',
     call: 'limitUnsent',

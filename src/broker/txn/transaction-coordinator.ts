@@ -54,6 +54,8 @@ export class TransactionCoordinator {
   readonly #completions: HeldCompletions
   readonly #topic: CoordinatorTopic<TransactionCoordinatorShard, TransactionRecord>
   readonly #mayLog: () => boolean
+  /** The eviction in progress. Others at the same time would choose the same ids. */
+  #makingRoom: Promise<boolean> | undefined
 
   constructor(options: TransactionCoordinatorOptions) {
     this.#options = options
@@ -209,7 +211,10 @@ export class TransactionCoordinator {
         continue
       }
       if (attempt === 'needs room') {
-        mayExceed = await this.#makeRoom()
+        this.#makingRoom ??= this.#makeRoom().finally(() => {
+          this.#makingRoom = undefined
+        })
+        mayExceed = await this.#makingRoom
         continue
       }
       const leftMs = startMs + waitMs - clock.monotonicMs()
@@ -220,7 +225,8 @@ export class TransactionCoordinator {
 
   /**
    * Evicts idle ids of any partition, up to a hundredth of the limit more than is needed. Resolves
-   * to true if one round was not enough, as after a failover. No producer waits for more rounds.
+   * to true if one round was not enough, as after a failover. No producer waits for more rounds,
+   * unless the memory is the limit: new ids can come faster than old ones go.
    */
   async #makeRoom(): Promise<boolean> {
     const { clock, logger } = this.#options
@@ -252,7 +258,7 @@ export class TransactionCoordinator {
     )
     const fields = { count: evicted.length, idleMs: clock.now() - newest.lastUpdateMs }
     if (this.#mayLog()) logger.info(fields, `idle transactional ids were evicted at ${key}`)
-    return used - evicted.length >= max
+    return key === IDS_KEY && used - evicted.length >= max
   }
 
   async #whenCompleted(transactionalId: string, waitMs: number): Promise<void> {

@@ -8,10 +8,10 @@ const LOOK_MS = 100
 /** Garbage is collected from this share of the bound or the heap on, after each growth by `STEP` of it. */
 const NEAR = 0.7
 const STEP = 1 / 24
-/** From this share of the bound on, the heap is compacted if it has gaps of that step. */
-const TIGHT = 0.95
-/** From this share of the bound on, a collection does not wait for its turn, or the node would be killed. */
-const CRITICAL = 0.88
+/** From this share of the bound on, the heap is compacted after each growth by two steps. */
+const TIGHT = 0.65
+/** With less room than this, a collection does not wait for its turn. It needs half of that itself. */
+const CRITICAL_BYTES = 36 * 1024 * 1024
 /** The share of the bound that the heap may take. The bound is then used up before the heap. */
 const HEAP_SHARE = 0.9
 /** It is collected this often without growth, while it may be the reason for a refusal. */
@@ -81,7 +81,7 @@ function lookAtResident(): boolean {
 
 function collectIfDue(): void {
   const startMs = performance.now()
-  if (startMs < nextMs && anonymousBytes() < CRITICAL * boundBytes) return
+  if (startMs < nextMs && anonymousBytes() < boundBytes - CRITICAL_BYTES) return
   collect ??= loadCollector()
   collect()
   lowBytes = residentBytes()
@@ -99,12 +99,17 @@ function loadCollector(): () => void {
   setFlagsFromString('--expose-gc')
   const gc: unknown = process.getBuiltinModule('node:vm').runInNewContext('globalThis.gc')
   const trim = loadTrim()
+  let compactedBytes = 0
   return () => {
     if (typeof gc !== 'function') return
-    // From Node 22 on, this flavor closes the gaps and returns their pages. It takes longer.
-    const compacts = reusableBytes() > STEP * boundBytes && residentBytes() > TIGHT * boundBytes
-    if (compacts) gc({ type: 'major', execution: 'sync', flavor: 'last-resort' })
-    else gc()
+    gc()
     trim?.()
+    const bytes = anonymousBytes()
+    compactedBytes = Math.min(compactedBytes, bytes)
+    if (bytes < TIGHT * boundBytes || bytes < compactedBytes + 2 * STEP * boundBytes) return
+    // From Node 22 on, this flavor closes the gaps in the heap, and returns its spare pages.
+    gc({ type: 'major', execution: 'sync', flavor: 'last-resort' })
+    trim?.()
+    compactedBytes = anonymousBytes()
   }
 }

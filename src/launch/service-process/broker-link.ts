@@ -97,6 +97,7 @@ export class BrokerLink {
       whyNotReady: broker.whyNotReady(),
       logLevel: env.logger.level,
       isCut: env.network instanceof ControllableNetwork && env.network.isCut,
+      roomBytes: this.#node.config.memory.roomForServices,
     }
   }
 

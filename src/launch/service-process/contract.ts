@@ -33,6 +33,8 @@ export interface BrokerState {
   readonly logLevel: string
   /** Whether `ottla cluster` or a test has isolated the node. */
   readonly isCut: boolean
+  /** See `NodeMemory.roomForServices`. */
+  readonly roomBytes: number
 }
 
 export interface Start {

@@ -1,6 +1,7 @@
 // The entry of the process in which the services of a node run.
 import { assert } from '../../base/assert.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
+import type { NodeMemory } from '../../config/node-memory.ts'
 import { ControllableClock } from '../../env/controllable/clock.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
 import { NodeClock } from '../../env/node/clock.ts'
@@ -33,6 +34,7 @@ const logger = sendingLogger(
 )
 const network = new ControllableNetwork(new NodeNetwork({ logger }))
 let broker: RemoteBroker | undefined
+let memory: NodeMemory | undefined
 let relayPort: Promise<PrivatePort> | undefined
 let services: RunningServices | undefined
 let hasHadClient = false
@@ -42,6 +44,7 @@ function update(state: BrokerState): void {
   if (state.isCut) network.cut()
   else network.heal()
   broker?.update(state)
+  if (memory !== undefined) memory.roomForServices = state.roomBytes
 }
 
 async function start({
@@ -53,6 +56,7 @@ async function start({
   ...place
 }: Start): Promise<ServiceUrls> {
   const config = new BrokerConfig(settings).fitTo(machine)
+  memory = config.memory
   broker = new RemoteBroker({ calls, config, clock: machineClock, logger, ...place })
   update(state)
   if (clock !== undefined) await testClock.follow(clock)

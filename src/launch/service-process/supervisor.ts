@@ -25,6 +25,8 @@ const METRICS_TIMEOUT_MS = 2_000
 const CLOSE_TIMEOUT_MS = 30_000
 /** A full account may be exceeded a little, which must not end the services. */
 const MARGIN = 1.1
+/** Kept free for the process, whose young generation grows by this with its first clients. */
+const BURST_BYTES = 32 * MIB
 const SERVICES_KEY = 'ottla.services.memory.bytes'
 const MIN_DEFAULT_MEMORY_BYTES = 512 * MIB
 
@@ -53,15 +55,15 @@ export class ServiceSupervisor {
     const hostBytes = config.isSet(MEMORY_KEY) ? config.get(MEMORY_KEY)! : totalMemoryBytes()
     const keyBytes =
       config.get(SERVICES_KEY) ?? Math.max(MIN_DEFAULT_MEMORY_BYTES, Math.floor(hostBytes / 2))
-    const { account } = config.memory
     // In little memory, the process may also take what the node leaves of its account.
     this.#maxMemoryBytes = () => {
-      const leftBytes = MARGIN * (account.freeBytes + account.countOf('services')) + PROGRAM_BYTES
+      const leftBytes = MARGIN * config.memory.roomForServices + PROGRAM_BYTES
       const isFixed = leftBytes === Infinity || config.isSet(SERVICES_KEY)
       return isFixed ? keyBytes : Math.max(keyBytes, Math.floor(leftBytes))
     }
     this.#child = this.#spawn()
-    account.meter('services', () => Math.max(0, this.#child.use.residentBytes - PROGRAM_BYTES))
+    const ownBytes = () => Math.max(0, this.#child.use.residentBytes - PROGRAM_BYTES)
+    config.memory.account.meter('services', () => ownBytes() + BURST_BYTES)
   }
 
   /** Resolves when the services have opened their ports. Rejects like `startServices`. */

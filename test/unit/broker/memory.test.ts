@@ -84,7 +84,7 @@ it('a node with more than its bound allows keeps it all, takes no more, and says
   tags: 'system',
 }, async () => {
   const large = await start(512)
-  await large.create('t', 4_200)
+  await large.create('t', 5_600)
   await large.commit('app', 10)
   expect(await large.produce('t', batchOf(10))).toBe(ErrorCode.NONE)
   await large.broker.close()
@@ -111,10 +111,10 @@ it('the logs in memory get what partitions leave', async () => {
   const node = await start(128)
   limitMemory(node.disk, node.broker.context.config)
   const { freeBytes, totalBytes } = node.disk.space()
-  expect(totalBytes >> 20).toBe(48)
+  expect(totalBytes >> 20).toBe(64)
   await node.create('t', 1_500)
   expect(node.disk.space().freeBytes).toBeLessThan(freeBytes - 5 * MIB)
-  node.disk.open('/records', 'create').truncate(26 * MIB)
+  node.disk.open('/records', 'create').truncate(42 * MIB)
   expect((await node.create('more', 100)).errorCode).toBe(ErrorCode.INVALID_PARTITIONS)
   expect(await node.produce('t', batchOf(1_000))).toBe(ErrorCode.NONE)
 })
@@ -122,8 +122,8 @@ it('the logs in memory get what partitions leave', async () => {
 it('connections are refused when they have filled what the others leave', async () => {
   const node = await start(128)
   const { account } = node.broker.context.config.memory
-  account.meter('ottla.storage.memory.max.bytes', () => 47 * MIB)
-  for (const _ of range(200)) {
+  account.meter('ottla.storage.memory.max.bytes', () => 63 * MIB)
+  for (const _ of range(300)) {
     const client = await RawClient.connect(node.broker.port)
     onTestFinished(() => client.destroy())
   }
@@ -156,7 +156,7 @@ it('a batch that is larger than every budget gets in and out', async () => {
 it('a batch may decompress to what the memory allows, or to 16 times the limit of its topic', async () => {
   const node = await start(128)
   await Promise.all([node.create('t', 1), node.create('large', 1, 2 * MIB)])
-  const batch = recompress(batchOf(20 * MIB), GZIP, 1, DEFAULT_DECOMPRESSION_LIMITS)
+  const batch = recompress(batchOf(30 * MIB), GZIP, 1, DEFAULT_DECOMPRESSION_LIMITS)
   expect(await node.produce('t', batch)).toBe(ErrorCode.INVALID_RECORD)
   expect(await node.produce('large', batch)).toBe(ErrorCode.NONE)
 })

@@ -40,8 +40,8 @@ it.each(KINDS)('%s alone fills three quarters of the bound, and stops no other k
 
 it('the files of partitions count, although no measurement has them', () => {
   const { hold, roomMib, measure } = accountIn(256, { isOnDisk: true })
-  hold('ottla.partitions.per.broker.max', 130)
-  measure(IDLE_MIB + 130, { heap: 154 })
+  hold('ottla.partitions.per.broker.max', 135)
+  measure(IDLE_MIB + 135, { heap: 159 })
   expect(roomMib('ottla.partitions.per.broker.max')).toBeLessThan(0)
 })
 
@@ -55,7 +55,7 @@ it('one host is refused only when the node is short, and before the others', () 
   const { account, hold, roomMib } = accountIn(256)
   hold(MEMBERS, 160)
   expect(roomMib(MEMBERS, account.countOf(MEMBERS))).toBeGreaterThan(0)
-  hold(MEMBERS, 166)
+  hold(MEMBERS, 173)
   expect(roomMib(MEMBERS, account.countOf(MEMBERS))).toBeLessThan(0)
   expect(roomMib(MEMBERS)).toBeGreaterThan(0)
 })
@@ -79,7 +79,7 @@ it('a kind whose key is set is not refused, and leaves the others a part', () =>
 
 it('buffers shrink before anything is refused', () => {
   const { account, hold, roomMib } = accountIn(256)
-  const shares = [40, 110, 165].map((mib) => {
+  const shares = [40, 119, 165].map((mib) => {
     hold(GROUPS, mib)
     expect(roomMib(GROUPS)).toBeGreaterThan(0)
     return account.shareOfBuffers
@@ -100,7 +100,7 @@ it('a measurement corrects the estimate in both directions', () => {
   expect(measure(IDLE_MIB + 120, { times: 1 })).toBe(false)
   expect(roomMib(GROUPS)).toBeGreaterThan(40)
   hold(GROUPS, 100)
-  expect(measure(IDLE_MIB + 195, { times: 90 })).toBe(true)
+  expect(measure(IDLE_MIB + 200, { times: 90 })).toBe(true)
   expect(roomMib(GROUPS)).toBeLessThan(0)
 })
 

@@ -75,28 +75,30 @@ it('requests and decompression get what is free, and give it back as the node fi
     return [memory.requestBytes >> 20, memory.decompressedBytes >> 20]
   }
   expect([0, 70, 170].map(mibWith)).toEqual([
-    [54, 70],
-    [9, 42],
+    [95, 73],
+    [49, 45],
     [2, 32],
   ])
   expect([set.memory.requestBytes, configIn(2_048).memory.requestBytes]).toEqual([MIB, 256 * MIB])
 })
 
-it('sessions, subscriptions and retained messages of MQTT share one budget', () => {
+it('sessions, subscriptions and retained messages of MQTT share what the broker leaves', () => {
   const [sessions, retained] = ['ottla.mqtt.sessions.max.bytes', 'ottla.mqtt.retained.max.bytes']
-  const mibBeside = (retainedMib: number, containerMib = 384, keys = {}) => {
+  const mibBeside = (retainedMib: number, brokerMib = 0, containerMib = 512, keys = {}) => {
     const config = configIn(containerMib, keys, { hasServices: true })
-    return memoryLimits(config, (key) => (key === retained ? retainedMib * MIB : 0))(sessions) / MIB
+    config.memory.roomForServices -= brokerMib * MIB
+    const usedBytes = (key: string) => (key === retained ? retainedMib * MIB : 0)
+    return memoryLimits(config, usedBytes)(sessions) >> 20
   }
-  expect([0, 50, 128].map((mib) => mibBeside(mib))).toEqual([128, 78, 32])
-  expect([mibBeside(128, 384, { [sessions]: `${99 * MIB}` }), mibBeside(256, 2_048)]).toEqual([
-    99, 256,
-  ])
+  expect([0, 30, 89].map((mib) => mibBeside(mib))).toEqual([89, 59, 26])
+  expect([100, 300, 390].map((mib) => mibBeside(0, mib))).toEqual([64, 14, 4])
+  const set = { [sessions]: `${99 * MIB}` }
+  expect([mibBeside(89, 390, 512, set), mibBeside(256, 0, 2_048)]).toEqual([99, 256])
 })
 
 it.each([
   [512, {}, 318],
-  [128, {}, 48],
+  [128, {}, 64],
   [512, { 'ottla.storage.memory.max.percent': '25' }, 128],
   [undefined, {}, 512],
 ])('--memory with a service in %s MiB and with %j holds %i MiB', (mib, keys, storeMib) => {

@@ -142,6 +142,7 @@ describe('fields that are not set', () => {
     expect(readFetchResponse(bytes, 0, bytes.length, 12).responses[0]?.partitions[0]).toEqual({
       ...partition,
       epochIds: [],
+      idleBelow: 0,
       deletion: { epoch: -1, id: 0, endOffset: 0 },
       lastStableOffset: -1,
       logStartOffset: -1,

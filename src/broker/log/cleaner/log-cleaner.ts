@@ -40,7 +40,7 @@ export interface LogCleanerOptions {
 }
 
 /** The free memory that the thread needs: one that ends and the next take 20 MiB each. */
-const THREAD_BYTES = 64 * 1024 * 1024
+const THREAD_BYTES = 72 * 1024 * 1024
 const MIN_WINDOW_BYTES = 16 * 1024
 /**
  * The time for which a log that failed comes last. It lets hundreds of other logs be tried, with a

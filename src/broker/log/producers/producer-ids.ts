@@ -1,4 +1,5 @@
 import type { Clock, Logger } from '../../../env/env.ts'
+import { isControl, isTransactional } from '../../../records/batch.ts'
 import type { ProducerState } from './producer-state.ts'
 
 /** After this time no default client repeats a batch: librdkafka's message.timeout.ms is longest. */
@@ -13,7 +14,9 @@ export const NO_ROOM_FOR_IDS =
  * Returns when a producer counts as seen whose batch arrived at `ms` or earlier. An old batch makes it
  * idle, but does not let it expire sooner.
  */
-export function seenMsOf(ms: number, nowMs: number): number {
+export function seenMsOf(bytes: Buffer, at: number, ms: number, nowMs: number): number {
+  // The time of an open transaction decides when it counts as late.
+  if (isTransactional(bytes, at) && !isControl(bytes, at)) return nowMs
   return Math.max(nowMs - RETRY_HORIZON_MS, Math.min(ms, nowMs))
 }
 

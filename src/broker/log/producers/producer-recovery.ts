@@ -36,6 +36,13 @@ export interface CheckedLog {
  * stored.
  */
 export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
+  const idleBelow = Math.min(log.hints.summary?.idleBelow ?? 0, log.logEndOffset)
+  const producers = await producersOf(log, idleBelow)
+  producers.idleBelow = Math.max(producers.idleBelow, idleBelow)
+  return producers
+}
+
+async function producersOf(log: CheckedLog, idleBelow: number): Promise<ProducerState> {
   const { context, hints, segments, snapshots, damaged, checkedFrom, logEndOffset } = log
   await rebuildOutdatedIndexes(log)
   const atStop = producersAtStop(log)
@@ -45,7 +52,6 @@ export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
   const hasHoles = holes.some(({ to }) => to >= checkedFrom)
   const replayedFrom = Math.max(checkedFrom, hasHoles ? hints.recoveryPoint : 0)
   const keptBelow = hasHoles || areAbortsAsSummed(log) ? hints.recoveryPoint : 0
-  const idleBelow = Math.min(hints.summary?.idleBelow ?? 0, logEndOffset)
   const replay = (start?: ProducersAt) =>
     replayProducers(segments, start, context, keptBelow, idleBelow)
   // A replay from a snapshot before the first segment would miss the batches in between.

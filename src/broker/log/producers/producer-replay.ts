@@ -1,5 +1,5 @@
 import type { Disk } from '../../../env/env.ts'
-import { baseOffsetOf, isTransactional } from '../../../records/batch.ts'
+import { baseOffsetOf } from '../../../records/batch.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segments/segment.ts'
 import { forEachBatchOf } from '../segments/segment-batches.ts'
@@ -68,8 +68,7 @@ export async function replayProducers(
     await forEachBatchOf(segment, context, from, (bytes, at) => {
       // The timestamps of batches can be arbitrary, so only the node's own times count.
       const arrivedMs = baseOffsetOf(bytes, at) < idleBelow ? 0 : segment.appendedMs
-      const seenMs = isTransactional(bytes, at) ? nowMs : seenMsOf(arrivedMs, nowMs)
-      const ended = producers.update(bytes, at, seenMs)
+      const ended = producers.update(bytes, at, seenMsOf(bytes, at, arrivedMs, nowMs))
       if (ended?.committed === false && ended.lastOffset >= keptBelow) transactions.append(ended)
       if (producers.size < nextLookSize) return
       context.producerIds.limitReplayed(producers, nowMs)

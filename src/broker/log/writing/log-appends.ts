@@ -9,7 +9,6 @@ import {
   lastOffsetDeltaOf,
   lastOffsetOf,
   leaderEpochOf,
-  maxTimestampOf,
   NO_PRODUCER_ID,
   producerEpochOf,
   producerIdOf,
@@ -45,8 +44,8 @@ export class LogAppends {
    */
   firstOpenGap = Number.POSITIVE_INFINITY
   readonly storeTimes: StoreTimes | undefined
-  /** For a follower: the leader has committed the batches below this offset without it. */
-  leaderHighWatermark = 0
+  /** For a follower: the `idleBelow` of the leader whose batches it is copying. */
+  idleBelowOfLeader = 0
   #gapCount = 0
   /** Reused for every append, so that the hot path allocates only its result. */
   readonly #rules: AppendRules
@@ -285,10 +284,8 @@ export class LogAppends {
     const segment = writer.put(batch, nowMs)
     epochs.assign(leaderEpochOf(batch, 0), baseOffset)
     if (producerIdOf(batch, 0) !== NO_PRODUCER_ID || isControl(batch, 0)) {
-      // A follower that catches up has no time of its own for the batch.
-      const isOld =
-        baseOffset < this.leaderHighWatermark && !isOfClient && !isTransactional(batch, 0)
-      const seenMs = isOld ? seenMsOf(maxTimestampOf(batch, 0), nowMs) : nowMs
+      const isIdle = !isOfClient && baseOffset < this.idleBelowOfLeader
+      const seenMs = isIdle ? seenMsOf(batch, 0, 0, nowMs) : nowMs
       const ended = producers.update(batch, 0, seenMs)
       if (ended !== undefined) {
         if (!ended.committed) segment.transactionIndex?.append(ended)

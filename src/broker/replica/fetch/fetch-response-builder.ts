@@ -40,6 +40,8 @@ export interface PartitionFetched {
   epochIds: readonly EpochId[] | undefined
   /** What compaction has done to the records that a follower gets. */
   compaction?: CompactionBounds | undefined
+  /** For a follower that copies batches which can no longer be retried, the end of those. */
+  idleBelow?: number | undefined
   readonly copyReason?: CopyReason
   /** For a follower that has yet to repeat it, the deletion that has moved the log start. */
   readonly deletion?: EndedEpoch | undefined
@@ -245,6 +247,9 @@ export class FetchResponseBuilder {
     response.records = slice.chunks
     response.epochIds = this.#epochIdsFor(target, partition)
     response.compaction = this.#compactionFor(target, partition)
+    const { idleBelow } = partition.log
+    if (this.options.follower !== undefined && target.fetchOffset < idleBelow)
+      response.idleBelow = idleBelow
     this.#fetched.push(response)
     if (!this.options.readCommitted) return undefined
     const aborted =
@@ -425,6 +430,7 @@ export class FetchResponseBuilder {
       divergingEpoch,
       epochIds: undefined,
       compaction: undefined,
+      idleBelow: undefined,
       deletion: this.#deletionFor(target, partition),
       currentLeader: undefined,
       preferredReadReplica: HERE,

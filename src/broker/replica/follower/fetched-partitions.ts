@@ -134,7 +134,7 @@ export class FetchedPartitions {
     const { records } = fetched
     this.#options.throttle.copied(partition, records)
     if (records?.[0]?.length) followed.adoptIds(fetched.epochIds)
-    partition.log.appends.leaderHighWatermark = fetched.highWatermark
+    partition.log.appends.idleBelowOfLeader = fetched.idleBelow
     // Batches that exceed this budget for decompression are left, and fetched again.
     const workEnd = codecWork() + CODEC_WORK_PER_TURN
     for (const chunk of records ?? []) {

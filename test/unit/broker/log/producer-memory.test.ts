@@ -20,7 +20,7 @@ async function open(env = testEnv(new MemoryDisk())) {
   const config = BrokerConfig.of({ 'ottla.memory.bytes': `${2 ** 27}`, 'ottla.storage': 'memory' })
   const { account } = config.memory
   // Groups leave room for a few thousand ids.
-  account.meter('ottla.groups.max', () => 19_000)
+  account.meter('ottla.groups.max', () => 25_800)
   const logs = await LogManager.open({ env, config, directories: ['/data'], nodeId: 1 })
   const owner = { config: () => topicConfig(), flushPolicy: () => 'os' as const, onProgress() {} }
   const [busy, other] = await Promise.all([0, 1].map((at) => logs.create('t', at, TOPIC_ID, owner)))
@@ -111,13 +111,11 @@ it('a replay takes the age of ids from their file, and never holds them all', as
 
 it('a follower that catches up does not fill its memory with old ids', async () => {
   const { busy, account } = await open()
-  const count = 4 * ID_STEP
-  busy.appends.leaderHighWatermark = count
-  const [old, recent] = [NOW_MS - RETRY_HORIZON_MS, NOW_MS - 1_000]
+  const count = 6 * ID_STEP
+  busy.appends.idleBelowOfLeader = count - 10
   for (let id = 0; id < count; id++) {
-    const timestampMs = id < count - 10 ? old : recent
-    busy.append(batchBy(id, { baseOffset: id, leaderEpoch: 0, timestampMs }), 'replication', 0)
-    if (id % 100 === 0) expect(busy.producerCount).toBeLessThan(2 * ID_STEP)
+    busy.append(batchBy(id, { baseOffset: id, leaderEpoch: 0, timestampMs: 1 }), 'replication', 0)
+    if (id % 100 === 0) expect(busy.producerCount).toBeLessThan(3 * ID_STEP)
   }
   expect(account.roomFor('ottla.groups.max')).toBeGreaterThan(1_000)
   expect(busy.producerCount).toBe(10)

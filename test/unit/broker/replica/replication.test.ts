@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { RETRY_HORIZON_MS } from '../../../../src/broker/log/producers/producer-ids.ts'
 import { keyed, recordsIn } from '../log/compacted-log.ts'
 import { ReplicaCluster, type ReplicaNode } from './replica-cluster.ts'
 import { batchOf } from './world.ts'
@@ -59,18 +60,21 @@ describe('replication', () => {
     expect((await expectEqual(cluster, 't')).length).toBeGreaterThan(10_000)
   })
 
-  it('only a follower that catches up takes the age of producer ids from their records', async () => {
+  it('a follower that catches up takes the age of producer ids from its leader', async () => {
     const cluster = await created(1)
     cluster.node(3).crash('process')
-    const old = batchOf(['a'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
-    await cluster.finish(cluster.node(1).produceBatch('t', old, 0, 60_000), 'append', 90_000)
+    // Both have old timestamps, as in a backfill.
+    const produce = (producerId: number) => {
+      const batch = batchOf(['a'], { producerId, producerEpoch: 0, baseSequence: 0 })
+      return cluster.finish(cluster.node(1).produceBatch('t', batch, 0, 60_000), 'append', 90_000)
+    }
+    await produce(7)
+    await cluster.pass(RETRY_HORIZON_MS + 60_000)
+    await produce(8)
     await cluster.finish(cluster.node(3).start(), 'start')
     await cluster.until(() => cluster.isInSync('t'), 'the copy')
-    const kept = cluster.nodes.map(({ process }) => {
-      process.logs.producerIds.dropIdle()
-      return process.logs.producerIds.count
-    })
-    expect(kept).toEqual([1, 1, 0])
+    cluster.node(3).process.logs.producerIds.dropIdle()
+    expect(cluster.node(3).find('t')?.log.producers()).toMatchObject([{ producerId: 8 }])
   })
 
   it.each([

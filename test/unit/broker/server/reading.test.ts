@@ -199,6 +199,20 @@ test('a connection whose quota pauses it for longer than the idle time is not cl
   expect(node.log).toEqual([])
 })
 
+test('a follower whose reports get no response loses no records when it is reset', async () => {
+  const handle = ({ caller }, { acks }) => {
+    caller.isFollower = true
+    return acks === 0 ? NO_RESPONSE : { responses: [] }
+  }
+  const { connect, log, server } = await serve({ Produce: { versions: [3, 9], handle } })
+  const client = await connect()
+  client.send(Buffer.concat([0, 1].map((each) => produceFrame(1, each, Buffer.alloc(1)))))
+  await client.responses(1)
+  client.socket.resetAndDestroy()
+  await expect.poll(() => server.connectionCount).toBe(0)
+  expect(log).toEqual([])
+})
+
 test('the log says that records may be lost when a connection with acks=0 is reset', async () => {
   const handle = (_, { acks }) => (acks === 0 ? NO_RESPONSE : { responses: [] })
   const { connect, log } = await serve({ Produce: { versions: [3, 9], handle } })

@@ -39,6 +39,15 @@ describe('at the limit on transactional ids', () => {
     expect(await idsIn(world)).toHaveLength(10)
   })
 
+  it('a new id waits until the memory has room for it, if that takes several rounds', async () => {
+    const world = await TransactionWorld.open({}, 5)
+    await take(world, 'stored', 12_000)
+    const room = () => 10_800 - world.transactions.limit().used
+    vi.spyOn(world.config.memory.account, 'roomFor').mockImplementation(room)
+    await take(world, 'new', 1)
+    expect(room()).toBeGreaterThanOrEqual(0)
+  })
+
   it('an evicted id is as one that has expired, also for the next coordinator', async () => {
     const world = await TransactionWorld.open({ [KEY]: '1' })
     const evicted = await world.producer()
