@@ -113,7 +113,9 @@ it.each([
   ['format-16', [4, 2], { late: 0, unreadable: 0 }],
 ])('a query of %s goes on after a fast clock', async (format, counts, skipped) => {
   const file = new URL(`${format}/query-times.json`, import.meta.url)
-  const client = await clusterWithState(JSON.parse(readFileSync(file, 'utf8')).state, FAST)
+  const client = await clusterWithState(JSON.parse(readFileSync(file, 'utf8')).state, FAST, {
+    timestampMs: 0,
+  })
   const { status } = await printed(client, COUNTING.replace(';', ` ${BOUNDED};`))
   expect(status).toMatchObject({ read: FAST.length, ...skipped })
   expect(await rowsIn(client, 'counts')).toEqual(counts.map((n) => ({ n })))

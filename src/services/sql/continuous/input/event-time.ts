@@ -1,15 +1,7 @@
 // Decides which times move the watermark of a partition. It looks only at the records so far, and
 // at no clock, so a replay decides the same. See "Wrong clocks" in docs/guides/continuous-queries.md.
 import { NO_WATERMARK } from '../plan/window-spec.ts'
-import type { StoredTime } from './stream-checkpoint.ts'
-
-export interface Tolerance {
-  readonly delayMs: number
-  /** The setting `ottla.max-ahead`. With Infinity, no time is suspect. */
-  readonly maxAheadMs: number
-  /** The shortest window over the stream, or 0. A record that far behind the watermark is late. */
-  readonly windowMs: number
-}
+import type { StoredTime, TimeRule, Tolerance } from './stream-checkpoint.ts'
 
 /** This many suspect times are no outliers, and this many late records no stragglers. */
 const MANY = 100
@@ -17,15 +9,15 @@ const MANY = 100
 export class EventTime {
   /** The largest time so far that was not suspect. */
   time: number
-  readonly #tolerance: Tolerance
+  readonly #tolerance: Required<Tolerance> & { readonly maxAheadMs: number }
   #leadMs: number | undefined
   #suspects: number
   #jumpedFrom: number | undefined
   #lateInRow: number
 
-  constructor(stored: StoredTime, tolerance: Tolerance) {
+  constructor(stored: StoredTime, { delayMs, maxAheadMs = Infinity, windowMs }: Tolerance) {
     this.time = stored.time
-    this.#tolerance = tolerance
+    this.#tolerance = { delayMs, maxAheadMs, windowMs }
     this.#leadMs = stored.leadMs
     this.#suspects = stored.suspects ?? 0
     this.#jumpedFrom = stored.jumpedFrom
@@ -40,6 +32,13 @@ export class EventTime {
       jumpedFrom: this.#jumpedFrom,
       lateInRow: this.#lateInRow || undefined,
     }
+  }
+
+  /** Returns all that is needed to judge the records from this offset on once more. */
+  ruleAt(offset: number): TimeRule {
+    const { delayMs, maxAheadMs, windowMs } = this.#tolerance
+    if (maxAheadMs === Infinity) return { offset, time: this.time, delayMs: 0, windowMs: 0 }
+    return { offset, ...this.stored, delayMs, maxAheadMs, windowMs }
   }
 
   /** Takes the next record. Returns false if its time is suspect, and so has moved nothing. */

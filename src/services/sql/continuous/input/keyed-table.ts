@@ -282,7 +282,32 @@ export class KeyedTable {
     await this.#workspace.fill(`${this.#name}_kept`, [[until]])
   }
 
+  /** Tells the watermark of the changes that are no repetitions of what the table has. */
+  async #noteVersions(watermark: TableWatermark): Promise<void> {
+    const { columns, primaryKey } = this.table
+    const physical = columns.flatMap(({ kind, name }) => (kind === 'physical' ? name : []))
+    const isKnown = (names: readonly string[]) => {
+      const same = names
+        .map(quoteName)
+        .map((name) => `change.${name} IS NOT DISTINCT FROM known.${name}`)
+      return `EXISTS (SELECT 1 FROM ${this.#name}_rows AS known WHERE ${same.join(' AND ')})`
+    }
+    const earliest = (condition: string) =>
+      `coalesce(min(${FROM}) FILTER (${condition}), ${LAST_WATERMARK})::DOUBLE`
+    const [partitions = [], changed = [], added = []] = await this.#workspace.numbers(
+      `SELECT ${PARTITION}, ${earliest(`is_added OR ${FROM} >= ${this.forgottenTo}`)}, ${earliest('is_added')}
+      FROM (SELECT ${PARTITION}, ${FROM}, NOT ${isKnown(primaryKey)} AS is_added FROM ${this.#name}_changes AS change
+        WHERE NOT ${IS_DELETED} AND NOT ${isKnown([...primaryKey, ...physical, FROM])}) GROUP BY ALL`,
+    )
+    for (const [at, partition] of partitions.entries())
+      watermark.noteVersions(partition, changed[at]!, added[at]!)
+  }
+
   async #merge(keptFromMs: number): Promise<void> {
+    if (this.watermark?.hasStoodStill) {
+      this.watermark.hasStoodStill = false
+      if (this.#reading.hasCaughtUp) await this.#noteVersions(this.watermark)
+    }
     const [rows, changes] = [`${this.#name}_rows`, `${this.#name}_changes`]
     const keys = this.table.primaryKey.map(quoteName)
     const key = keys.join(', ')

@@ -17,7 +17,20 @@ export interface StoredTime {
   readonly lateInRow?: number | undefined
 }
 
-/** Up to `offset`, and after that of the pair before, the times after `latestMs` were set apart. */
+export interface Tolerance {
+  readonly delayMs: number
+  /** The setting `ottla.max-ahead`. Without it, no time is suspect. */
+  readonly maxAheadMs?: number | undefined
+  /** The shortest window over the stream, or 0. A record that far behind the watermark is late. */
+  readonly windowMs: number
+}
+
+/** All that decides which times are suspect, from the record at `offset` on. */
+export interface TimeRule extends StoredTime, Tolerance {
+  readonly offset: number
+}
+
+/** Up to `offset`, and after that of the pair before, the times after `latestMs` were refused. */
 export type TimeLimit = readonly [offset: number, latestMs: number]
 
 export interface PartitionCheckpoint extends StoredTime {
@@ -31,8 +44,8 @@ export interface PartitionCheckpoint extends StoredTime {
   readonly replayTime: number
   /** The records that `ottla.max-future` has refused, so that a replay refuses the same. */
   readonly refused: readonly TimeLimit[]
-  /** Format 16: the records whose times were suspect, so that they move no watermark in a replay. */
-  readonly suspected?: readonly TimeLimit[] | undefined
+  /** Format 16: how the records from `replayOffset` on were judged, so that a replay does the same. */
+  readonly rules?: readonly TimeRule[] | undefined
   /** The offset at which a bounded stream ends, or undefined for an endless stream. */
   readonly endOffset: number | undefined
   /** Format 15: the records before this offset are counted as read, although some still wait. */

@@ -1,17 +1,13 @@
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
-import { EventTime, type Tolerance } from './event-time.ts'
+import { EventTime } from './event-time.ts'
 import { Feed } from './feed.ts'
-import type { PartitionCheckpoint, TimeLimit } from './stream-checkpoint.ts'
+import type { PartitionCheckpoint, TimeLimit, TimeRule, Tolerance } from './stream-checkpoint.ts'
 import { WaitingRecords } from './waiting-records.ts'
-
-/** Beyond this, the oldest two are merged. A restart may then count a record that was late. */
-const MAX_SUSPECTED = 100
 
 /** The first record of a partition whose time is in a new pane, an interval of `paneMs`. */
 interface PaneStart {
-  readonly offset: number
-  /** The partition's event time before the record at `offset`. */
-  readonly time: number
+  /** Its offset, and the partition's event time before it. */
+  readonly rule: TimeRule
   readonly paneEnd: number
 }
 
@@ -42,7 +38,9 @@ export class StreamPartition {
   /** The largest time that was accepted, suspect or not. */
   #largest: number
   #refused: TimeLimit[]
-  #suspected: TimeLimit[]
+  /** The rules of the runs that had other settings than the one before, and how many were replayed. */
+  #rules: TimeRule[]
+  #replayedRules = 0
 
   /** Until `endReplay`, the feed has the records that a restart must read again. */
   constructor(settings: StreamSettings, partition: number, start: PartitionCheckpoint) {
@@ -50,17 +48,22 @@ export class StreamPartition {
     this.#start = start
     this.slot = settings.firstSlot + partition
     this.feed = new Feed({ topic: settings.topic, partition }, start.replayOffset, start.offset)
-    this.#eventTime = new EventTime({ time: start.replayTime }, settings)
+    this.#eventTime = new EventTime({ time: start.replayTime }, { delayMs: 0, windowMs: 0 })
     this.#largest = start.time
     this.#refused = [...start.refused]
-    this.#suspected = [...(start.suspected ?? [])]
+    this.#rules = [...(start.rules ?? [])]
     this.readTo = start.readTo ?? 0
     this.hasSuspects = start.suspects !== undefined
   }
 
   endReplay(): void {
     this.feed = new Feed(this.feed, this.#start.offset, this.#start.endOffset ?? Infinity)
+    const { offset } = this.#start
+    const replayed = this.#eventTime.ruleAt(offset)
     this.#eventTime = new EventTime(this.#start, this.#settings)
+    const rule = this.#eventTime.ruleAt(offset)
+    this.#rules = this.#rules.filter((each) => each.offset < offset)
+    if (JSON.stringify(rule) !== JSON.stringify(replayed)) this.#rules.push(rule)
   }
 
   get isIdle(): boolean {
@@ -84,18 +87,20 @@ export class StreamPartition {
       if (!isReplayed) setApart(this.#refused, offset, time, this.#largest)
       return false
     }
-    const before = this.#eventTime.time
-    if (isReplayed) {
-      if (time > before && time <= limitAt(this.#suspected, offset)) this.#eventTime.time = time
-    } else if (!this.#eventTime.advance(time, timestampMs < 0 ? time : timestampMs))
-      this.#noteSuspect(offset, time)
-    if (time <= before) return true
-    this.#largest = Math.max(this.#largest, time)
-    const { paneMs } = this.#settings
-    if (paneMs > 0 && time >= (this.#paneStarts.at(-1)?.paneEnd ?? NO_WATERMARK)) {
-      const paneEnd = (Math.floor(time / paneMs) + 1) * paneMs
-      this.#paneStarts.push({ offset, time: before, paneEnd })
+    while (isReplayed && (this.#rules[this.#replayedRules]?.offset ?? Infinity) <= offset) {
+      const rule = this.#rules[this.#replayedRules++]!
+      this.#eventTime = new EventTime(rule, rule)
     }
+    const { paneMs } = this.#settings
+    if (time > this.#eventTime.time) {
+      this.#largest = Math.max(this.#largest, time)
+      if (paneMs > 0 && time >= (this.#paneStarts.at(-1)?.paneEnd ?? NO_WATERMARK)) {
+        const paneEnd = (Math.floor(time / paneMs) + 1) * paneMs
+        this.#paneStarts.push({ rule: this.#eventTime.ruleAt(offset), paneEnd })
+      }
+    }
+    const hasMoved = this.#eventTime.advance(time, timestampMs < 0 ? time : timestampMs)
+    this.hasSuspects ||= !hasMoved && !isReplayed
     return true
   }
 
@@ -103,29 +108,19 @@ export class StreamPartition {
   checkpoint(openFromMs: number): PartitionCheckpoint {
     const { offset } = this.feed
     this.#paneStarts = this.#paneStarts.filter(({ paneEnd }) => paneEnd > openFromMs)
-    const { offset: replayOffset, time: replayTime } = this.#paneStarts[0] ?? {
-      offset,
-      time: this.#eventTime.time,
-    }
-    this.#refused = this.#refused.filter(([until]) => until >= replayOffset)
-    this.#suspected = this.#suspected.filter(([until]) => until >= replayOffset)
+    const first = this.#paneStarts[0]?.rule ?? this.#eventTime.ruleAt(offset)
+    this.#refused = this.#refused.filter(([until]) => until >= first.offset)
+    this.#rules = this.#rules.filter((rule) => rule.offset > first.offset)
     return {
       offset,
       ...this.#eventTime.stored,
-      replayOffset,
-      replayTime,
+      replayOffset: first.offset,
+      replayTime: first.time,
       refused: this.#refused,
-      suspected: this.#suspected.length > 0 ? this.#suspected : undefined,
+      rules: first.offset < offset ? [first, ...this.#rules] : undefined,
       endOffset: this.#start.endOffset,
       readTo: this.readTo > offset ? this.readTo : undefined,
     }
-  }
-
-  #noteSuspect(offset: number, time: number): void {
-    const limits = this.#suspected
-    this.hasSuspects = true
-    setApart(limits, offset, time, this.#eventTime.time)
-    if (limits.length > MAX_SUSPECTED) limits.splice(0, 2, [limits[1]![0], limits[0]![1]])
   }
 }
 
@@ -151,6 +146,9 @@ export function rewound(stored: PartitionCheckpoint, latestMs: number): Partitio
     time: NO_WATERMARK,
     leadMs: undefined,
     replayTime: stored.replayTime > latestMs ? NO_WATERMARK : stored.replayTime,
+    rules: stored.rules?.map((rule) =>
+      rule.time > latestMs ? { ...rule, time: NO_WATERMARK } : rule,
+    ),
     refused: limits.map(([until, limit]) => [until, Math.min(limit, latestMs)]),
   }
 }

@@ -15,7 +15,7 @@ import type { Batch } from './batch.ts'
 import type { OnGap } from './fetcher.ts'
 import { LateShare } from './late-share.ts'
 import type { RecordParser } from './record-parser.ts'
-import type { PartitionCheckpoint, StreamCheckpoint, TimeLimit } from './stream-checkpoint.ts'
+import type { PartitionCheckpoint, StreamCheckpoint } from './stream-checkpoint.ts'
 import { StreamPartition, type StreamSettings } from './stream-partition.ts'
 import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
 import type { Admission } from './waiting-records.ts'
@@ -272,17 +272,12 @@ export class Stream {
     return kept.map((each, partition) => {
       const offset = ends[partition]?.offset ?? 0
       if (each.offset <= offset) return each
-      const cut = ([until, latestMs]: TimeLimit): TimeLimit => [
-        Math.min(until, offset - 1),
-        latestMs,
-      ]
       return {
         ...each,
         readTo: undefined,
         offset,
         replayOffset: Math.min(each.replayOffset, offset),
-        refused: each.refused.map(cut),
-        suspected: each.suspected?.map(cut),
+        refused: each.refused.map(([until, latestMs]) => [Math.min(until, offset - 1), latestMs]),
         endOffset: undefined,
       }
     })

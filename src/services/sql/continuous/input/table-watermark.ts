@@ -15,6 +15,8 @@ interface Partition {
 export class TableWatermark {
   /** Whether a version has come after records of its time were joined. */
   wasBehind = false
+  /** Whether a record that is not merged yet has left its partition's time as it was. */
+  hasStoodStill = false
   readonly #delayMs: number
   readonly #idleMs: number
   readonly #maxAheadMs: number
@@ -64,11 +66,22 @@ export class TableWatermark {
       const timestampMs = timestamps[index]!
       const isRight = Math.abs(time - timestampMs) <= this.#maxAheadMs
       const isSetBack = isRight && partition.time > timestampMs + this.#maxAheadMs
+      this.hasStoodStill ||= time <= partition.time
       if (!(time > partition.time || isSetBack)) continue
       this.wasBehind ||= time <= this.#passedTo && !isSetBack
       partition.time = time
       partition.movedMs = undefined
     }
+  }
+
+  /**
+   * Takes the earliest time of the versions in a partition that the table did not have, and that of
+   * its new keys. A table that gains keys with older times is being loaded, and is not idle.
+   */
+  noteVersions(index: number, changedMs: number, addedMs: number): void {
+    const partition = this.#partition(index)
+    this.wasBehind ||= changedMs <= this.#passedTo
+    if (addedMs < partition.time) partition.movedMs = undefined
   }
 
   /** Notes that the table is read to the end that it had at `nowMs` and `monotonicMs`. */

@@ -18,6 +18,13 @@ export interface Lineage {
 /** These parts of an expression do not change a value that it gives. */
 const IGNORED =
   /^(alias|query_location\w*|try_cast|filter(_expr)?|qualified_name|schema|catalog|subquery)$/
+const COMMUTATIVE = /^[+*]$/
+/** Begins the digest of a condition that only turns some values into a constant or NULL. */
+export const GUARD = '?'
+
+export function byDigest(left: Lineage, right: Lineage): number {
+  return left.digest < right.digest ? -1 : 1
+}
 
 export function ofField(name: string): Lineage {
   return { digest: shortHash(name), conditions: [], fields: [name] }
@@ -65,10 +72,16 @@ export function ofExpression(
   })
   const operands = new Map<SyntaxNode, Lineage>()
   for (const operand of found) operands.set(operand, resolve(operand))
-  const whole = combined(operation, [...operands.values(), ...others])
+  const all = [...operands.values(), ...others]
+  const whole = combined(operation, COMMUTATIVE.test(functionName(node)) ? all.sort(byDigest) : all)
   const passed = passedOn(node).flatMap((operand) => operands.get(operand) ?? [])
   const [value, another] = passed.filter(({ fields }) => fields.length > 0)
-  return value && !another ? withConditions(value, [whole]) : whole
+  if (value === undefined || another !== undefined) return whole
+  const isCoalesce = node['type'] === 'OPERATOR_COALESCE'
+  const fallbacks = all.filter((each) => isCoalesce && each !== value && each.fields.length > 0)
+  // A guard may change as a filter may, so only the value keeps the conditions that are none.
+  const guard = { ...whole, digest: `${GUARD}${exactDigestOf(whole)}`, conditions: [] }
+  return withConditions(value, [...fallbacks, guard])
 }
 
 /** Returns the operands that an expression gives unchanged, apart from a fallback for NULL. */

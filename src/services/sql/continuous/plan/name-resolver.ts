@@ -1,7 +1,14 @@
 // Follows the names in a planned query, in which views and WITH have become subqueries.
 import { foldName } from '../../engine/quoting.ts'
 import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import { combined, type Lineage, ofExpression, ofField, withConditions } from './lineage.ts'
+import {
+  byDigest,
+  combined,
+  type Lineage,
+  ofExpression,
+  ofField,
+  withConditions,
+} from './lineage.ts'
 import { conjunctsOf, equalitiesOf, RECORD } from './relation.ts'
 
 export interface ResolvedColumn {
@@ -174,10 +181,6 @@ export class NameResolver {
 
 export function lineagesOf(columns: readonly ResolvedColumn[]): Lineage[] {
   return columns.map(({ lineage }) => lineage)
-}
-
-function byDigest(left: Lineage, right: Lineage): number {
-  return left.digest < right.digest ? -1 : 1
 }
 
 /** The parts are sorted, since their order means nothing. */

@@ -43,7 +43,9 @@ export function timeFindings(flow: Dataflow, clock: Pick<Clock, 'monotonicMs'>):
     ...flow.tables.flatMap(({ table, watermark }) => (watermark?.wasBehind ? behind(table) : [])),
     ...flow.streams.flatMap((stream) => [
       ...lossesOf(stream),
-      ...(stream.partitions.some(({ hasSuspects }) => hasSuspects) ? [suspects(stream)] : []),
+      ...(!stream.isStuck && stream.partitions.some(({ hasSuspects }) => hasSuspects)
+        ? [suspects(stream)]
+        : []),
       ...stream.partitions.flatMap((each) => waitOf(each, flow, clock.monotonicMs())).slice(0, 1),
     ]),
   ]
@@ -57,7 +59,7 @@ function behind({ topic: subject }: { readonly topic: string }): Finding {
 }
 
 function suspects({ table: { topic: subject } }: Stream): Finding {
-  const text = `${subject} has suspect times, which are far ahead. They count, but close no window. If they should, SET 'ottla.max-ahead' = '1 d', or more`
+  const text = `${subject} has suspect times, which are far ahead. They count, but close no window. If they should, SET 'ottla.max-ahead' = '1 d', or more, and reset the query`
   const until = 'the query starts again while its watermark moves'
   return { kind: 'advice', subject, text, until, isRechecked: true }
 }

@@ -3,6 +3,7 @@ import type { Finding } from '../../../notices/notice.ts'
 import { StateError } from '../contract.ts'
 import { shortHash } from '../plan/digest.ts'
 import { ofScript } from '../plan/findings.ts'
+import { GUARD } from '../plan/lineage.ts'
 import type { Plan } from '../plan/plan.ts'
 import { type StateValue, stateValuesOf } from '../plan/state-lineage.ts'
 import type { Checkpoint, StoredLineage } from './checkpoint.ts'
@@ -30,11 +31,12 @@ export function checkLineage({ lineage: stored, counts }: Checkpoint, plan: Plan
     const [digest, ...before] = stored.values[value.id] ?? []
     if (digest === undefined) continue
     const { conditions } = value.lineage
-    const isAdded = conditions.some((each) => !before.includes(each))
-    const isRemoved = before.some((each) => !conditions.includes(each))
-    const isOther = digest !== value.lineage.digest || (isAdded && isRemoved)
+    const added = conditions.filter((each) => !before.includes(each))
+    const removed = before.filter((each) => !conditions.includes(each))
+    const isReplaced = [added, removed].every((all) => all.some((each) => !each.startsWith(GUARD)))
+    const isOther = digest !== value.lineage.digest || isReplaced
     if (isOther && value.isFixed) return refuse(value, plan)
-    if (isOther || isAdded || isRemoved) changed ??= value
+    if (isOther || added.length + removed.length > 0) changed ??= value
   }
   return ofScript('advice', changed && plan.sql.errorAt(changed.statement.at, ONLY_LATER).message)
 }

@@ -240,6 +240,9 @@ it.each<[string, string, string, string, boolean]>([
     'customer',
     true,
   ],
+  ['a last fallback', keyedBy('COALESCE(customer, shop)'), ', shop)', ', shop, 0)', true],
+  ['a wider guard', summing('CASE WHEN shop = 1 THEN amount ELSE 0 END'), '= 1', '< 3', true],
+  ['another order of factors', summing('amount * tax'), 'amount * tax', 'tax * amount', true],
   ['a new look-up', keyedBy('customer'), 'n FROM sales', `n FROM ${LOOKUP}`, true],
   [
     'a condition of a look-up',
@@ -337,9 +340,9 @@ it('has the digests that checkpoints have stored, and needs none for the same sc
   const stored = await checkpointOf(client)
   // With other digests, a script that is edited during an upgrade would be refused.
   expect(stored.lineage?.values).toEqual({
-    'column/sales/cents': ['b26ce3a5c11c24de'],
+    'column/sales/cents': ['0e88802f516a506a'],
     'column/sales/ts': ['6d265c5f795d8625'],
-    'operator/0/0/call/0': ['9b0d984d92dfd6c2', 'c8702057d683041c'],
+    'operator/0/0/call/0': ['1aec4112623a06b7', '?450243572ba81e95'],
     'operator/0/0/key/0': ['45bbe79722b655ea'],
   })
   const lineage = { ...stored.lineage, values: { 'operator/0/0/key/0': ['other'] } }

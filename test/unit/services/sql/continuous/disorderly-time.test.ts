@@ -150,6 +150,37 @@ it('a busy table whose time stands still is idle', async () => {
   expect(alerts(await write())).toEqual([])
 })
 
+it('a table that is being loaded is not idle, although its time stands still', async () => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  await send(client, 'rates', [rate('eur', 1, 10)])
+  await send(client, 't', [order('usd', 30)])
+  const run = started(client, joining('2 s'))
+  await run.until(({ read }) => read === 1)
+  const endMs = performance.now() + 3_000
+  const load = () => send(client, 'rates', [rate(`k${performance.now()}`, 1, 5)])
+  await expect
+    .poll(() => load().then(() => performance.now()), { timeout: 20_000 })
+    .toBeGreaterThan(endMs)
+  await send(client, 'rates', [rate('usd', 110, 5)])
+  expect(alerts(await run.until(({ written }) => written === 1))).toEqual([])
+})
+
+it.each([
+  ['a new key', rate('chf', 95, 5)],
+  ['another value', rate('usd', 120, 10)],
+])('%s behind the time of an idle table alerts', async (_, version) => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  await send(client, 'rates', [rate('usd', 110, 10)])
+  await send(client, 't', [order('usd', 30)])
+  const run = started(client, joining('10 ms'))
+  await run.until(({ written }) => written === 1)
+  await send(client, 'rates', [version])
+  await send(client, 't', [order('usd', 70)])
+  expect(alerts(await run.until(({ written }) => written === 2))).toMatchObject([
+    { kind: 'wrong-values' },
+  ])
+})
+
 it('a stream does not wait for a table that it fills itself', async () => {
   const client = await clusterWith({ t: 1, between: 1, rates: 1 })
   await send(client, 't', [order('usd', 30)])
@@ -211,19 +242,24 @@ it('a fast clock counts and makes no record late, also after a restart with othe
   expect(await valuesIn(client)).toEqual(['4', '2'])
 })
 
-it('a restart has all suspect records, however many there were', async () => {
+it('a restart has the same suspect and late records, however many there were', async () => {
   const client = await clusterWith({ t: 2 })
   const records = Array.from({ length: 150 }, (_, n) => START - (150 - n) * HOUR).flatMap((ts) =>
-    at(ts, ts + 30 * MINUTE, ts + 1).map((each) => ({ ...recordOf('t', each), timestampMs: ts })),
+    at(ts, ts + 30 * MINUTE, ts + 1, ts - 10 * MINUTE).map((each) => ({
+      ...recordOf('t', each),
+      timestampMs: ts,
+    })),
   )
-  await store(client, records)
-  // The silent partition keeps all windows open.
-  const run = started(client, counting())
-  await run.until(({ read }) => read === records.length)
-  await run.stop()
+  // The silent partition keeps all windows open. The second run has another setting.
+  for (const [index, setting] of ['', "SET 'ottla.max-ahead' = '6 min';"].entries()) {
+    await store(client, records.slice(500 * index, 500 * (index + 1)))
+    const run = started(client, setting + counting())
+    await run.until(({ read }) => read === [500, 600][index])
+    await run.stop()
+  }
   const states = await rowsIn(client, resourcesOf('test').stateTopic)
-  expect(states.at(-1)).toHaveProperty('streams.0.partitions.0.suspected.length', 100)
-  await printed(client, counting(BOUNDED))
+  expect(states.at(-1)).toHaveProperty('streams.0.partitions.0.rules.length', 2)
+  expect((await printed(client, counting(BOUNDED))).status.late).toBe(150)
   expect(await valuesIn(client)).toEqual(Array(150).fill(['2', '1']).flat())
 })
 

@@ -31,10 +31,17 @@ export async function clusterWith(topics: Record<string, number>): Promise<Kafka
 }
 
 /** A cluster with the topic `events`, and these records as the state of the query `test`. */
-export async function clusterWithState(state: Record<string, string>, events: readonly unknown[]) {
+export async function clusterWithState(
+  state: Record<string, string>,
+  events: readonly unknown[],
+  stamp = {},
+) {
   const { stateTopic } = resourcesOf('test')
   const client = await clusterWith({ events: 1, [stateTopic]: 1 })
-  await send(client, 'events', events)
+  await store(
+    client,
+    events.map((event) => ({ ...recordOf('events', event), ...stamp })),
+  )
   const { topicId = '' } = (await topicMetadata(client, 'events')) ?? {}
   const records = Object.entries(state).map(([key, value]) =>
     recordOf(stateTopic, value.replace(/(?<="topicId":")[^"]*/, topicId), 0, key),
