@@ -324,8 +324,8 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'disk-full': REAL_FILES,
   'small-container': [
     ...broker('server/', 'replica/fetch/'),
-    ...below('src/config', 'memory-budgets.ts', 'node-memory.ts'),
-    'src/env/node/memory-watch.ts',
+    ...below('src/config', 'memory-account.ts', 'memory-budgets.ts', 'node-memory.ts'),
+    ...below('src/env/node', 'heap-use.ts', 'memory-watch.ts'),
   ],
   'from-git': [...PACKAGE, ...own('install')],
   'from-git-global': [...PACKAGE, ...own('runtimes/')],

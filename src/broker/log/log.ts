@@ -398,11 +398,6 @@ export class Log {
     this.#parts.epochs.truncateFromEnd(this.#writer.endOffset)
   }
 
-  /** See `ProducerState.idleBelow`. */
-  get idleBelow(): number {
-    return this.#producers.idleBelow
-  }
-
   producers(): ProducerSnapshot[] {
     return this.#producers.snapshots()
   }

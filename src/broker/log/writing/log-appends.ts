@@ -91,6 +91,11 @@ export class LogAppends {
     }
   }
 
+  /** See `ProducerState.idleBelow`. */
+  get idleBelow(): number {
+    return this.#parts.producers.idleBelow
+  }
+
   /** Returns the limits on decompression. In little memory, they grow with the topic's batches. */
   #limitsFor(config: AppendRules['config']): AppendRules['limits'] {
     const { decompressionLimits: limits, maxProducedBytes } = this.#parts.context

@@ -247,7 +247,7 @@ export class FetchResponseBuilder {
     response.records = slice.chunks
     response.epochIds = this.#epochIdsFor(target, partition)
     response.compaction = this.#compactionFor(target, partition)
-    const { idleBelow } = partition.log
+    const { idleBelow } = partition.log.appends
     if (this.options.follower !== undefined && target.fetchOffset < idleBelow)
       response.idleBelow = idleBelow
     this.#fetched.push(response)

@@ -157,10 +157,10 @@ it('a table that is being loaded is not idle, although its time stands still', a
   const run = started(client, joining('2 s'))
   await run.until(({ read }) => read === 1)
   const endMs = performance.now() + 3_000
-  const load = () => send(client, 'rates', [rate(`k${performance.now()}`, 1, 5)])
-  await expect
-    .poll(() => load().then(() => performance.now()), { timeout: 20_000 })
-    .toBeGreaterThan(endMs)
+  let key = 0
+  const load = () =>
+    send(client, 'rates', [rate(`k${key++}`, 1, 5)]).then(() => performance.now() > endMs)
+  await expect.poll(load, { timeout: 20_000 }).toBe(true)
   await send(client, 'rates', [rate('usd', 110, 5)])
   expect(alerts(await run.until(({ written }) => written === 1))).toEqual([])
 })
