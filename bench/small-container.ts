@@ -3,6 +3,7 @@
  *   [--against COMMIT] [--short] [LOAD…]
  * Runs each load, and then all at once, and prints the peak of resident memory beside the bound.
  * `totalMib` adds what waits in the kernel for the sockets of clients, as a container does.
+ * `pinnedMib` is that without the pages of Node's program, which the kernel can take back.
  * `fullPercent` is the share of its bound that the node had at its first refusal.
  *
  * With --image, which must have Node, each node runs in a container with that limit, on the engine
@@ -45,6 +46,7 @@ const { image, cgroup, against, short } = values
 const mib = Number(values.mib)
 const SHORT_LOADS = ['consumers-tls', 'stalled-tls', 'producers', 'groups', 'producer-ids']
 const [CARRIED_SHARE, LEAST_FULL_PERCENT] = [0.8, 60]
+const PROGRAM_IN_USE_MIB = 16
 const SECONDS = short ? 2 : 5
 const [COPIED_MB, KEYS] = [1_000, 5_000_000]
 
@@ -216,8 +218,8 @@ async function check(load: string, scenario: Scenario, times: number, folder: st
   const compared = release ? { carried } : {}
   const head = { load, times, boundMib: mib }
   printLine({ ...head, ...result, ...compared, unit: scenario.unit })
-  // Under a real limit the kernel takes back the pages of the program.
-  const isAbove = (limit === 'watched' ? result.totalMib : result.pinnedMib) > mib
+  // Under a real limit the kernel takes back the pages of the program, but for those in use.
+  const isAbove = result.pinnedMib + (limit === 'watched' ? PROGRAM_IN_USE_MIB : 0) > mib
   const hasTakenEnough = count !== undefined && carried !== undefined && count >= carried
   if (died > 0 || isAbove || !hasTakenEnough || fullPercent < LEAST_FULL_PERCENT)
     process.exitCode = 1
