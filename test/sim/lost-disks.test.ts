@@ -113,17 +113,56 @@ it('the last broker of a cluster reports its commits to a controller that still 
   expect(metadata.current.brokers.get(0)).toMatchObject({ hasReportedCommits: true })
 })
 
-it('a leader that has reported its commits acknowledges no other', async () => {
+it.each([-1, 1])('a leader that has reported its commits refuses acks=%i', async (acks) => {
   const run = await cluster({ 'min.insync.replicas': '1' })
   for (const id of [3, 2]) await run.stop(id)
   run.internet.block(run.node(1).name, run.node(0).name)
   const stopped = run.node(1).stop()
   await run.pass(50)
-  const response = run.client.produce(ORDERS, -1, batchOf('c'))
+  const response = run.client.produce(ORDERS, acks, batchOf('c'))
   await run.pass(500)
   run.internet.unblock()
   expect((await run.finish(response)).errorCode).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   await run.finish(stopped)
+})
+
+describe('the last leader was stopped cleanly, and stays down', () => {
+  it.each(['1', '2', '3'])('a whole copy leads, with min.insync.replicas=%s', async (minInSync) => {
+    const run = await cluster({ 'min.insync.replicas': minInSync })
+    for (const id of [3, 2, 1]) await run.stop(id)
+    for (const mount of LOST_MOUNTS.empty) run.node(2).disk.loseMount(mount)
+    await run.start(2, 3)
+    expect(await run.read()).toBe('ab')
+  })
+
+  it.each([
+    { minInSync: '1', acks: -1 },
+    { minInSync: '1', acks: 1 },
+    { minInSync: '2', acks: 1 },
+  ])('a copy that lacks its last record waits for it: %j', async ({ minInSync, acks }) => {
+    const run = await cluster({ 'min.insync.replicas': minInSync })
+    for (const id of [3, 2]) await run.stop(id)
+    await run.finish(run.client.produce(ORDERS, acks, batchOf('c')))
+    await run.stop(1)
+    await run.start(3)
+    await run.pass(PATIENCE_MS)
+    expect(leaderOf(run)).toBe(-1)
+    await run.start(1)
+    await run.start(2)
+    await run.whole()
+    expect(await run.read()).toBe('abc')
+  })
+
+  it('a copy does not bring back what it has trimmed', async () => {
+    const run = await cluster({ 'min.insync.replicas': '1' })
+    for (const id of [3, 2]) await run.stop(id)
+    await run.finish(run.client.deleteRecords(ORDERS, 1))
+    await run.stop(1)
+    await run.start(2, 3)
+    await run.pass(PATIENCE_MS)
+    await run.start(1)
+    expect(await run.read()).toBe('b')
+  })
 })
 
 it('a leader that was doubted commits alone only once it is heard, and refuses nothing', async () => {

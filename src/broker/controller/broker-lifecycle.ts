@@ -188,7 +188,7 @@ export class BrokerLifecycle {
     this.#beatSoon(0)
     const finished = this.#until(() => this.#mayStop || this.#isStranded || this.#isLast())
     await within(clock, timeoutMs, finished, () => undefined)
-    // Without its report, the other replicas cannot lead if this broker returns with new disks.
+    // Without its report, the other replicas cannot lead if this broker stays down or loses its disks.
     if (hasReportedCommits && this.#isLast() && metadata.current.brokers.size > 1) {
       const told = this.#until(() => this.#hasAskedToStop)
       await within(clock, LAST_HEARTBEAT_MS, told, () => undefined)

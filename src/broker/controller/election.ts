@@ -250,9 +250,8 @@ function eligibleReplicas(
   { replicas, inSyncReplicas }: Members,
   target: PartitionTarget,
 ): readonly number[] {
-  // As in Kafka, a partition waits for its last leader, unless that has returned without the log.
-  const isLastLost = target.hasLost === lastLeaderOf(before)
-  const elr = new Set(completeReplicas(before, isLastLost ? target : {}))
+  // While the ISR has a member, the ELR is that of Kafka.
+  const elr = new Set(completeReplicas(before, inSyncReplicas.length === 0 ? target : {}))
   return [...elr].filter(
     (id) => replicas.includes(id) && !inSyncReplicas.includes(id) && id !== target.mayHaveLost,
   )

@@ -156,8 +156,10 @@ export class ReplicaManager {
     return this.#topics.drains.drainAll(changeMs)
   }
 
-  /** See `UnreportedCommits.end`. */
+  /** Returns true if the replicas of `lastKnownElr` may lead instead. See `UnreportedCommits.end`. */
   endUnreportedCommits(): boolean {
+    for (const { leaderState } of this.partitions())
+      if (leaderState.remote?.isAheadOfLastKnown) return false
     return this.#topics.unreported.end()
   }
 

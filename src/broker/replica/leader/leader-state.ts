@@ -316,6 +316,8 @@ export class LeaderState implements Deletions {
     if (before < 0 || before > partition.highWatermark) {
       throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
     }
+    const noting = before > partition.log.logStartOffset ? this.remote?.noteDeletion() : undefined
+    if (noting !== undefined) return noting.then(() => this.deleteRecordsBefore(before))
     this.#requestedDeletions++
     try {
       // Repeats the call if the log has moved to another directory in the meantime.

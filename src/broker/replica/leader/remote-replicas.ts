@@ -1,4 +1,4 @@
-import { ErrorCode, errorName } from '#protocol'
+import { ErrorCode, errorName, KafkaError } from '#protocol'
 import type { Log } from '../../log/log.ts'
 import type { PartitionImage } from '../../metadata/image.ts'
 import {
@@ -197,9 +197,17 @@ export class RemoteReplicas {
 
   /** The end of the records for which acks=1 need not wait. */
   get acknowledgeableOffset(): number {
-    const { durableOffset } = this.#partition
-    const isDraining = this.#replication.drains.includes(this.#partition)
-    return isDraining ? this.committedUpTo(durableOffset) : durableOffset
+    const { durableOffset, highWatermark } = this.#partition
+    const { drains, unreported } = this.#replication
+    if (unreported.hasEnded && this.#image.lastKnownElr.length > 0) return highWatermark
+    return drains.includes(this.#partition) ? this.committedUpTo(durableOffset) : durableOffset
+  }
+
+  /** True if a replica that only `lastKnownElr` names lacks records, which acks=1 may have acknowledged. */
+  get isAheadOfLastKnown(): boolean {
+    const { log, highWatermark } = this.#partition
+    if (log.logEndOffset === highWatermark) return false
+    return this.#image.lastKnownElr.some((brokerId) => !this.#elr.includes(brokerId))
   }
 
   /** True if any successor has all that was acknowledged, and no report is on its way. */
@@ -228,6 +236,16 @@ export class RemoteReplicas {
     }
     this.reportCommits()
     return storing === undefined
+  }
+
+  /** DeleteRecords counts as a commit, or a replica of `lastKnownElr` could bring the records back. */
+  noteDeletion(): Promise<void> | undefined {
+    if (this.#image.lastKnownElr.length === 0) return undefined
+    const { unreported } = this.#replication
+    if (unreported.hasEnded) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    const storing = unreported.add(this.#partition.topicId, this.#partition.index)
+    this.reportCommits()
+    return storing
   }
 
   /** Tells the controller of commits without the replicas of `lastKnownElr`, if there are any. */

@@ -216,23 +216,26 @@ describe('leader election', () => {
   it.each([
     [true, 1],
     [false, -1],
-  ])('elects another if the last leader is empty and has reported its commits: %s', (has, id) => {
-    const cluster = three({ 'min.insync.replicas': '1' })
-    for (const brokerId of [1, 2, 3]) {
-      const broker = cluster.image.brokers.get(brokerId)!
-      cluster.write(...shutdownRecords(cluster.image, cluster.config, broker, has))
-    }
-    cluster.fence(1, 2, 3)
-    const restart = (brokerId: number, change: object) => {
-      const request = registration(brokerId, { incarnationId: TOPIC, ...change })
-      cluster.apply(decideRegistration(cluster.image, cluster.config, request, false))
-      cluster.unfence(brokerId)
-    }
-    restart(1, {})
-    expect(cluster.partition).toMatchObject({ leaderId: -1, elr: [3] })
-    restart(3, { directoryIds: [TOPIC] })
-    expect(cluster.partition.leaderId).toBe(id)
-  })
+  ])(
+    'elects another if the last leader, down or empty, has reported its commits: %s',
+    (has, id) => {
+      const cluster = three({ 'min.insync.replicas': '1' })
+      for (const brokerId of [1, 2, 3]) {
+        const broker = cluster.image.brokers.get(brokerId)!
+        cluster.write(...shutdownRecords(cluster.image, cluster.config, broker, has))
+      }
+      cluster.fence(1, 2, 3)
+      const restart = (brokerId: number, change: object) => {
+        const request = registration(brokerId, { incarnationId: TOPIC, ...change })
+        cluster.apply(decideRegistration(cluster.image, cluster.config, request, false))
+        cluster.unfence(brokerId)
+      }
+      restart(1, {})
+      expect(cluster.partition).toMatchObject({ leaderId: id, elr: has ? [] : [3] })
+      restart(3, { directoryIds: [TOPIC] })
+      expect(cluster.partition.leaderId).toBe(id)
+    },
+  )
 
   it('counts a partition as caught up unless a replica in service is outside its ISR', () => {
     const cluster = three()
