@@ -536,7 +536,8 @@ async function stopParts(
   const handsOver = how === 'in order' && context.config.get('controlled.shutdown.enable')
   onStopStep?.('handing over its partitions')
   replicas.prepareHandover()
-  if (handsOver) await replicas.drain(STOP_DEADLINE_MS)
+  const mayHaveController = async () => lifecycle?.mayHaveController() ?? false
+  if (handsOver) await replicas.drainForStop(STOP_DEADLINE_MS, mayHaveController)
   if (handsOver && replicas.remoteLogs?.isTiering) await replicas.drainTiered(parts.connectionClock)
   const leftInOrder = handsOver
     ? await lifecycle?.shutDown(STOP_DEADLINE_MS, replicas.endUnreportedCommits())

@@ -113,6 +113,16 @@ it('the last broker of a cluster reports its commits to a controller that still 
   expect(metadata.current.brokers.get(0)).toMatchObject({ hasReportedCommits: true })
 })
 
+it('the last of three voters stops without waiting to report its commits', async () => {
+  const run = await threeNodes({ voters: 3, replicas: [2, 1, 0], minInSync: 1 })
+  await run.write('a')
+  for (const id of [0, 1]) await run.stop(id)
+  await run.write('b')
+  const startMs = run.world.nowMs
+  await run.stop(2)
+  expect(run.world.nowMs - startMs).toBeLessThan(500)
+})
+
 it.each([-1, 1])('a leader that has reported its commits refuses acks=%i', async (acks) => {
   const run = await cluster({ 'min.insync.replicas': '1' })
   for (const id of [3, 2]) await run.stop(id)
@@ -151,6 +161,21 @@ describe('the last leader was stopped cleanly, and stays down', () => {
     await run.start(2)
     await run.whole()
     expect(await run.read()).toBe('abc')
+  })
+
+  it('a record that it alone has holds up no other partition', async () => {
+    const run = await cluster({ 'min.insync.replicas': '2' })
+    const assignments = [{ partitionIndex: 0, brokerIds: REPLICAS }]
+    const other = { name: 'other', numPartitions: -1, replicationFactor: -1, configs: [] }
+    const request = { topics: [{ ...other, assignments }], timeoutMs: 5_000, validateOnly: false }
+    await run.finish(run.client.send('CreateTopics', 5, request))
+    for (const id of [3, 2]) await run.stop(id)
+    await run.writeToLeaderOnly('c')
+    await run.stop(1)
+    await run.start(3)
+    await run.pass(PATIENCE_MS)
+    const { leaderId } = run.node(0).image!.topicsByName.get('other')!.partitions[0]!
+    expect([leaderOf(run), leaderId]).toEqual([-1, 3])
   })
 
   it('a copy does not bring back what it has trimmed', async () => {

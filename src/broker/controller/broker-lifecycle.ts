@@ -210,6 +210,11 @@ export class BrokerLifecycle {
     return true
   }
 
+  /** False if too few voters run. One that refuses the question runs. */
+  mayHaveController(): Promise<boolean> {
+    return this.#options.mayHaveController().catch(() => true)
+  }
+
   /** Stops sending heartbeats. Idempotent. */
   stop(): void {
     this.#stopped = true

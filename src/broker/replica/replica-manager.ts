@@ -152,8 +152,15 @@ export class ReplicaManager {
   }
 
   /** See `Drains.drainAll`. */
-  drain(changeMs?: number): Promise<void> {
-    return this.#topics.drains.drainAll(changeMs)
+  drain(): Promise<void> {
+    return this.#topics.drains.drainAll()
+  }
+
+  /** Also reports the records that a leader has taken alone, so that only their partition waits for it. */
+  drainForStop(changeMs: number, mayHaveController: () => Promise<boolean>): Promise<void> {
+    for (const { leaderState } of this.partitions())
+      if (leaderState.remote?.isAheadOfLastKnown) void leaderState.remote.countAsCommit()
+    return this.#topics.drains.drainAll(changeMs, mayHaveController)
   }
 
   /** Returns true if the replicas of `lastKnownElr` may lead instead. See `UnreportedCommits.end`. */

@@ -9,7 +9,9 @@ const LOOK_MS = 5
 
 interface DrainedPartition {
   readonly hasFollowers: boolean
-  readonly leaderState: { readonly isDrained: boolean }
+  readonly leaderState: {
+    readonly remote: { readonly isDrained: boolean; readonly isReporting: boolean } | undefined
+  }
   inSyncChanged(): void
 }
 
@@ -41,15 +43,26 @@ export class Drains {
   }
 
   /**
-   * Resolves when the followers have all that was acknowledged, or after `DRAIN_MS`. All partitions
-   * go on draining for `changeMs`.
+   * Resolves when the followers have all that was acknowledged and the controller all reports, or
+   * after `DRAIN_MS`. All partitions go on draining for `changeMs`.
    */
-  async drainAll(changeMs = CHANGE_MS): Promise<void> {
+  async drainAll(changeMs = CHANGE_MS, mayHaveController?: () => Promise<boolean>): Promise<void> {
     const deadlineMs = this.#clock.monotonicMs() + DRAIN_MS
+    let [awaitsReports, ask] = [true, mayHaveController]
+    const isReporting = (it: DrainedPartition) =>
+      awaitsReports && it.leaderState.remote?.isReporting
     for (let waiting = [...this.#partitions()]; ; await pause(this.#clock, LOOK_MS)) {
       this.#areAll = true
       this.#extend(changeMs)
-      waiting = waiting.filter(({ leaderState }) => !leaderState.isDrained)
+      waiting = waiting.filter(
+        (it) => isReporting(it) || it.leaderState.remote?.isDrained === false,
+      )
+      if (ask !== undefined && waiting.some(isReporting)) {
+        void ask().then((may) => {
+          awaitsReports = may
+        })
+        ask = undefined
+      }
       if (waiting.length === 0 || this.#clock.monotonicMs() >= deadlineMs) return
     }
   }

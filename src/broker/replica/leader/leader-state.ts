@@ -117,10 +117,6 @@ export class LeaderState implements Deletions {
     return offset
   }
 
-  get isDrained(): boolean {
-    return this.remote?.isDrained ?? true
-  }
-
   /** Followers in the committed ISR. Empty unless this replica leads. */
   get inSyncFollowers(): readonly FollowerState[] {
     const remote = this.remote
@@ -316,7 +312,7 @@ export class LeaderState implements Deletions {
     if (before < 0 || before > partition.highWatermark) {
       throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
     }
-    const noting = before > partition.log.logStartOffset ? this.remote?.noteDeletion() : undefined
+    const noting = before > partition.log.logStartOffset ? this.remote?.countAsCommit() : undefined
     if (noting !== undefined) return noting.then(() => this.deleteRecordsBefore(before))
     this.#requestedDeletions++
     try {

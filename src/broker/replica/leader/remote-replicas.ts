@@ -210,10 +210,15 @@ export class RemoteReplicas {
     return this.#image.lastKnownElr.some((brokerId) => !this.#elr.includes(brokerId))
   }
 
-  /** True if any successor has all that was acknowledged, and no report is on its way. */
+  /** True from a report of commits until the metadata has it, while the controller may answer. */
+  get isReporting(): boolean {
+    const { topicId, index } = this.#partition
+    const { unreported, isInTouch } = this.#replication
+    return this.#reported === this.#image && unreported.has(topicId, index) && isInTouch()
+  }
+
+  /** True if any successor has all that was acknowledged. */
   get isDrained(): boolean {
-    const isReporting = this.#reported === this.#image && this.#proposed !== undefined
-    if (isReporting && this.#replication.isInTouch()) return false
     const { truncation, highWatermark, durableOffset } = this.#partition
     const offset = Math.max(highWatermark, this.committedUpTo(durableOffset))
     return !truncation.hasAcknowledgedAfter(offset)
@@ -238,8 +243,8 @@ export class RemoteReplicas {
     return storing === undefined
   }
 
-  /** DeleteRecords counts as a commit, or a replica of `lastKnownElr` could bring the records back. */
-  noteDeletion(): Promise<void> | undefined {
+  /** Counts another change as a commit, since a replica of `lastKnownElr` would undo it as leader. */
+  countAsCommit(): Promise<void> | undefined {
     if (this.#image.lastKnownElr.length === 0) return undefined
     const { unreported } = this.#replication
     if (unreported.hasEnded) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
