@@ -1,5 +1,6 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import { MIB } from '../../config/keys/row.ts'
+import { oldSpaceLimit } from '../../env/node/heap-use.ts'
 import { InitError } from './init-error.ts'
 
 /** Work that takes less than this is not worth a look at the heap. */
@@ -16,11 +17,9 @@ export class HeapGuard {
     this.#unseenBytes += bytes
     if (this.#unseenBytes < LOOK_BYTES) return
     this.#unseenBytes = 0
-    const { heap_size_limit: limit, used_heap_size: used } = getHeapStatistics()
+    const [limit, used] = [oldSpaceLimit(), getHeapStatistics().used_heap_size]
     const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')
-    // The limit includes three halves of the young generation, which lasting objects cannot use.
-    const room = SHARE * (limit - 1.5 * (young?.space_size ?? 0))
-    if (used - (young?.space_used_size ?? 0) + bytes < room) return
+    if (used - (young?.space_used_size ?? 0) + bytes < SHARE * limit) return
     throw new InitError(
       `${place()}: the file does not fit into Node's heap of ${Math.round(limit / MIB)} MiB; ` +
         'move records to a file of their own, or raise --max-old-space-size in NODE_OPTIONS',
