@@ -201,7 +201,9 @@ describe('what --like has refused', () => {
         kafka.consumer({ groupId: 'billing' }).subscribe({ topic: 'refunds' }),
         kafka.admin().createTopics({ topics: [{ topic: 'small', configEntries }] }),
       ]).then(() => process.exit(${code}))`
-    return started(['run', ...options.split(' '), '--', process.execPath, '-e', script], {}).end()
+    // Node 24 warns of a negative timeout in kafkajs.
+    const program = [process.execPath, '--no-warnings', '-e', script]
+    return started(['run', ...options.split(' '), '--', ...program], {}).end()
   }
 
   it.each(['', ' --nodes 3'])('is listed after a failure%s', async (nodes) => {
