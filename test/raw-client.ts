@@ -8,6 +8,7 @@ import {
   type Responses,
   type Writer,
 } from '#protocol'
+import { ownBytes } from '../src/base/own-bytes.ts'
 import { framedRequest } from '../src/wire/request-frame.ts'
 
 /** Returns a frame with a request of any API, or with a body that `request` writes. */
@@ -117,7 +118,8 @@ export class RawClient {
       const frameBytes = 4 + this.#rest[0]!.readInt32BE(0)
       if (this.#restBytes < frameBytes) break
       const all = this.#rest.length === 1 ? this.#rest[0]! : Buffer.concat(this.#rest)
-      this.frames.push(all.subarray(4, frameBytes))
+      // On Node 24, a short slice keeps 64 KiB alive, which would count as the broker's memory.
+      this.frames.push(ownBytes(all.subarray(4, frameBytes)))
       this.#rest = [all.subarray(frameBytes)]
       this.#restBytes -= frameBytes
     }
