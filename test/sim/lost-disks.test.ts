@@ -190,6 +190,28 @@ describe('the last leader was stopped cleanly, and stays down', () => {
   })
 })
 
+it.each(['stopped', 'cut off'])(
+  'an eligible replica that was %s repeats a deletion when the leader of that time returns',
+  async (how) => {
+    const run = await cluster({ 'min.insync.replicas': '2' })
+    await run.stop(3)
+    await run.write('c')
+    if (how === 'stopped') await run.stop(2)
+    else run.isolate(2)
+    await run.until(() => stateOf(run, 1)?.inSyncReplicas.length === 1)
+    await run.finish(run.client.deleteRecords(ORDERS, 1))
+    await run.stop(1)
+    run.internet.unblock()
+    await run.start(...(how === 'stopped' ? [2, 3] : [3]))
+    await run.write('d')
+    await run.start(1)
+    await run.whole()
+    await run.pass(1_000)
+    const starts = REPLICAS.map((id) => run.node(id).replicaOf(ORDERS)?.log.logStartOffset)
+    expect(starts).toEqual([1, 1, 1])
+  },
+)
+
 it('a leader that was doubted commits alone only once it is heard, and refuses nothing', async () => {
   const settings = { 'broker.session.timeout.ms': '6000', 'broker.heartbeat.interval.ms': '250' }
   const run = await threeNodes({ voters: 1, replicas: [1, 2], minInSync: 1, settings })

@@ -3,6 +3,7 @@ import { assert } from '../../../base/assert.ts'
 import type { TopicConfig } from '../../../config/topic-config.ts'
 import { DiskError } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
+import { deletedEndIn } from '../../log/checkpoints/epoch-ids.ts'
 import type { Deletions } from '../../log/log-owner.ts'
 import type { PartitionImage } from '../../metadata/image.ts'
 import type { PartitionTruncation } from '../partition-truncation.ts'
@@ -179,6 +180,7 @@ export class LeaderState implements Deletions {
    * refused, so that the follower truncates nothing.
    */
   holdsBack({ brokerId, brokerEpoch }: FollowerIdentity, fetched: FetchedLog): boolean {
+    if (fetched.deletion !== undefined) this.#repeatLateDeletion(fetched)
     const follower = this.#comparison && this.remote?.find(brokerId)
     if (follower === undefined) return false
     const isHeld = this.#comparison?.report(brokerId, fetched) ?? false
@@ -189,6 +191,16 @@ export class LeaderState implements Deletions {
     }
     this.compare()
     return isHeld
+  }
+
+  /** A leader from the ELR may have missed a deletion of a replica that returns after it serves. */
+  #repeatLateDeletion({ deletion }: FetchedLog): void {
+    const { log } = this.#partition
+    if (this.#isTrimming || !this.isSureToLead) return
+    const offset = deletedEndIn(log.epochIds.ended(log.logEndOffset), deletion)
+    // A deletion beyond the shared records is of another history, as after a restore of this disk.
+    if (offset !== deletion?.endOffset || offset <= log.logStartOffset) return
+    void this.#repeatDeletion(offset)
   }
 
   /** Asks for an epoch above one that the bucket has. A leader that was replaced gets none. */
