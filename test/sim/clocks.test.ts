@@ -165,7 +165,9 @@ describe('a leader whose clock is ahead', () => {
   })
 
   it('deletes nothing if it starts with that clock, or the others are down', async () => {
-    const run = await cluster(FOR_AN_HOUR)
+    const run = await cluster(FOR_AN_HOUR, { minInSync: 1 })
+    // The others miss the records, or whichever is in service first would lead after the restart.
+    for (const id of [2, 1]) await run.stop(id)
     await write(run, 'a b')
     await restart(run, () => run.node(0).stepClock(2 * HOUR_MS))
     expect(run.node(0).replicaOf(ORDERS)!.isLeader).toBe(true)
