@@ -13,6 +13,11 @@ const CLUSTER_ID = 'T3R0bGFCZW5jaG1hcmtzMA'
 const HOST = '127.0.0.1'
 /** That of Kafka's start script. */
 const KAFKA_HEAP = '1G'
+const OTTLA: Readonly<Record<string, Settings>> = {
+  sync: { 'ottla.flush.policy': 'sync' },
+  os: { 'ottla.flush.policy': 'os' },
+  small: { 'ottla.flush.policy': 'sync', 'ottla.memory.bytes': `${256 * 2 ** 20}` },
+}
 
 // A compiler thread that ends would take its processor time out of `jitCompilerMs`.
 process.env['JDK_JAVA_OPTIONS'] ??=
@@ -28,8 +33,8 @@ export interface Contender {
 }
 
 /**
- * Parses `kafka`, `flushed`, `sync` or `os`, followed by any of `KEY=VALUE` for the broker, `--FLAG`
- * for Node, `node=24` or `node=PATH` for another Node, and `checkout=DIR` for another build.
+ * Parses `kafka`, `flushed`, `sync`, `os` or `small`, followed by any of `KEY=VALUE` for the broker,
+ * `--FLAG` for Node, `node=24` or `node=PATH` for another Node, and `checkout=DIR` for another build.
  */
 export function parseContender(text: string): Contender {
   const [kind = '', ...words] = text.trim().split(/\s+/)
@@ -41,8 +46,8 @@ export function parseContender(text: string): Contender {
     if (checkout ?? node ?? flags[0]) throw new Error(`${kind} takes only settings`)
     return { name, settings, topicConfig: kind === 'flushed' ? { 'flush.messages': '1' } : {} }
   }
-  if (kind !== 'sync' && kind !== 'os') {
-    throw new Error(`a contender begins with kafka, flushed, sync or os, not with "${kind}"`)
+  if (!Object.hasOwn(OTTLA, kind)) {
+    throw new Error(`a contender begins with kafka, flushed, sync, os or small, not with "${kind}"`)
   }
   const program = node === '24' ? node24().node : (node ?? process.execPath)
   const main = checkout === undefined ? ottlaMain : resolve(checkout, 'dist/main.js')
@@ -51,7 +56,7 @@ export function parseContender(text: string): Contender {
   const profiles = flags.includes('--cpu-prof') ? [`--cpu-prof-dir=${process.cwd()}`] : []
   return {
     name,
-    settings: { 'ottla.flush.policy': kind, ...settings },
+    settings: { ...OTTLA[kind], ...settings },
     topicConfig: {},
     command: [program, ...profiles, ...flags, main],
   }

@@ -9,6 +9,7 @@ export const COMPARISONS = {
   'both defaults': ['sync', 'kafka'],
   'both wait for the disk': ['sync', 'flushed'],
   'neither waits': ['os', 'kafka'],
+  'Ottla in 256 MiB': ['small', 'kafka'],
 } as const
 
 export type Comparison = keyof typeof COMPARISONS

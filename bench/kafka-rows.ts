@@ -18,6 +18,8 @@ export interface Row {
   readonly nodes: number
   readonly partitions: number
   readonly topicConfig: Settings
+  /** The client uses the listener with TLS. */
+  readonly usesTls?: boolean
   /** Makes its turns so many times as long. */
   readonly timeFactor?: number
   /** The client reads this, instead of using a new topic. */
@@ -90,6 +92,9 @@ export const allRows: readonly Row[] = [
   ...['snappy', 'gzip', 'lz4', 'zstd'].map((codec) =>
     row(codec, `large batches, ${codec}`, librdkafka({ 'compression.codec': codec })),
   ),
+  row('16k-tls', '16 KB, TLS', smallBatches, { usesTls: true }),
+  row('none-tls', 'large batches, TLS', librdkafka(), { usesTls: true }),
+  row('replay-tls', 'replay, TLS', franzGo('replay'), { history: usualHistory, usesTls: true }),
   row('cold', '16 KB, beside a cold consumer', smallBatches, {
     beside: { load: 'cold', title: 'that cold consumer' },
   }),
@@ -133,5 +138,6 @@ export function rowsNamed(names: readonly string[]): Row[] {
 /** The rows of docs/benchmarks.md. Each tells a user something that the others do not. */
 export const defaultRows: readonly Row[] = rowsNamed([
   ...['16k-12', '1000', 'round-trips', 'none', 'zstd'],
+  ...['16k-tls', 'none-tls', 'replay-tls'],
   ...['replay-small', 'live-cold', 'three-nodes'],
 ])

@@ -97,10 +97,10 @@ export function summary(figures: Figures): string {
   return parts.filter(Boolean).join('; ')
 }
 
-/** Returns the three comparisons, and that of each contender with its variants. */
+/** Returns the comparisons with Kafka, and that of each contender with its variants. */
 function comparisonsOf(names: readonly string[]): Pair<string>[] {
   const ofKind = (kind: string) => names.filter((name) => name.split(' ')[0] === kind)
-  const ofVariants = ['sync', 'os'].map((kind): Pair<string> => [kind, kind])
+  const ofVariants = ['sync', 'os', 'small'].map((kind): Pair<string> => [kind, kind])
   return [...Object.values(COMPARISONS), ...ofVariants].flatMap(([ours, theirs]) => {
     const [own] = ofKind(ours).sort()
     if (own === undefined) return []

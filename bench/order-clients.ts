@@ -43,6 +43,14 @@ export interface FranzGo {
 
 export type JavaLoad = 'produce' | 'group' | 'round-trips' | 'kilobytes' | 'paced'
 
+/** Returns the client with TLS, trusting the certificate in that file. */
+export function withTls(client: Client, certificate: string): Client {
+  if (client.library === 'java') throw new Error('the loads in Java have no TLS')
+  if (client.library === 'franz-go') return { ...client, flags: { ...client.flags, certificate } }
+  const tls = { 'security.protocol': 'ssl', 'ssl.ca.location': certificate }
+  return { ...client, properties: { ...client.properties, ...tls } }
+}
+
 /** A client sends until it reaches either limit, and then waits for all acknowledgements. */
 export interface Target {
   readonly address: string

@@ -18,7 +18,7 @@ import {
 } from './kafka-table.ts'
 import { MIN_ROUNDS, spreadOf } from './spread.ts'
 
-const CONTENDERS = ['sync', 'os', 'kafka', 'flushed']
+const CONTENDERS = ['sync', 'os', 'small', 'kafka', 'flushed']
 
 function requireRounds(what: string, rounds: number): number {
   if (rounds >= MIN_ROUNDS) return rounds

@@ -5,7 +5,7 @@ import type { Cluster, Contender } from './contenders.ts'
 import { busiestRowLike, franzGo, type History, type Row, usualHistory } from './kafka-rows.ts'
 import { type Beside, type Figures, FULL_SECONDS, percent, WARM_JIT_SHARE } from './kafka-table.ts'
 import { jitCompilerMs, pause, processorMs, residentMegabytes } from './measuring.ts'
-import type { Client, OrderClients, Target } from './order-clients.ts'
+import { type Client, type OrderClients, type Target, withTls } from './order-clients.ts'
 import { partitionFolders, segmentShares } from './topic-files.ts'
 import { countRecords, createTopic, deleteTopic } from './topics.ts'
 
@@ -111,7 +111,7 @@ export class Turns {
       case 'tls': {
         const { address, certificate } = cluster.tls!
         const { topic } = await this.#written(usualHistory)
-        return useClient(franzGo('replay', { certificate }), address, topic)
+        return useClient(withTls(franzGo('replay'), certificate), address, topic)
       }
       case 'bulk':
         return this.#inNewTopic({ partitions: 12, topicConfig: {} }, contender, (topic) =>
@@ -171,15 +171,17 @@ export class Turns {
   }
 
   async #load(
-    { client, history, keepsRecords }: Row,
+    { client: plain, history, keepsRecords, usesTls }: Row,
     topic: string,
     seconds: number,
     loadBeside?: Load<Beside>,
   ): Promise<Figures> {
     const { cluster } = this
+    const tls = usesTls ? cluster.tls! : undefined
+    const client = tls === undefined ? plain : withTls(plain, tls.certificate)
     const maxRecords = client.library === 'java' ? MAX_JAVA_RECORDS : Number.MAX_SAFE_INTEGER
     const [cpuMsBefore, jitMsBefore] = [cpuMs(cluster), jitMs(cluster)]
-    const target = { address: cluster.address, topic, seconds, maxRecords }
+    const target = { address: (tls ?? cluster).address, topic, seconds, maxRecords }
     const loads = [this.#clients.send(client, target), loadBeside?.(seconds)] as const
     // If one fails, the other must not run on into the next turn.
     await Promise.allSettled(loads)

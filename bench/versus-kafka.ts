@@ -7,8 +7,8 @@
  *                         start for the start time and the memory of a new node;
  *                         names from aged-rows.ts, or aged for all of them;
  *                         names from crowd-rows.ts, or crowd for all of them
- * --contenders TEXT,TEXT  by default kafka,sync, and without --rows also flushed,os in the rows
- *                         whose rate depends on syncs.
+ * --contenders TEXT,TEXT  by default kafka,sync. Without --rows, the rows on one node also have
+ *                         small, and those whose rate depends on syncs flushed,os.
  *                         contenders.ts says what may follow a name, as in
  *                         'os,os checkout=../release --cpu-prof'.
  * --rounds 3              with 0, it only prints the table
@@ -92,7 +92,9 @@ async function turnsOf(contender: Contender, nodes: number): Promise<Turns> {
   const key = JSON.stringify([contender.command, contender.settings, nodes])
   if (!running.has(key)) {
     progress(`starting ${contender.name}`)
-    const hasTls = rows.some((row) => row.nodes === nodes && row.beside?.load === 'tls')
+    const hasTls = rows.some(
+      (row) => row.nodes === nodes && (row.usesTls || row.beside?.load === 'tls'),
+    )
     running.set(
       key,
       new Turns(await startContender(contender, nodes, { hasTls }), clients, seconds),
@@ -203,8 +205,13 @@ async function stopClusters(keepsKafka: boolean): Promise<void> {
 }
 
 function contendersOf(names: string | undefined, row?: Row): Contender[] {
-  const hasAll = options.rows === undefined && row?.dependsOnSyncs
-  return (names ?? (hasAll ? `${DEFAULTS},flushed,os` : DEFAULTS)).split(',').map(parseContender)
+  const isPage = options.rows === undefined
+  const all = [
+    DEFAULTS,
+    ...(isPage && row?.dependsOnSyncs ? ['flushed', 'os'] : []),
+    ...(isPage && (row?.nodes ?? 1) === 1 ? ['small'] : []),
+  ]
+  return (names ?? all.join()).split(',').map(parseContender)
 }
 
 async function runRows(names: string | undefined): Promise<void> {

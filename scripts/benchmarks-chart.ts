@@ -35,7 +35,11 @@ interface Line {
 }
 
 /** `Object.keys` forgets the type of the keys. */
-export const comparisons = Object.keys(COMPARISONS) as Comparison[]
+const comparisons = Object.keys(COMPARISONS) as Comparison[]
+
+/** The comparisons up to the last one that has figures. */
+export const comparisonsIn = (loads: readonly LoadResult[]): Comparison[] =>
+  comparisons.slice(0, 1 + comparisons.findLastIndex((name) => loads.some((it) => it.ratios[name])))
 
 /** Returns † if the clients limit the rate. */
 export const boundMark = ({ ratios }: LoadResult, comparison: Comparison): string =>
@@ -137,7 +141,7 @@ export function benchmarksChart({ loads, paced, footprints }: KafkaResults): str
     costLine('memory when idle', footprints, (one) => one.idleMegabytes),
     costLine('most memory after a load', footprints, (one) => one.loadedMegabytes),
   ].filter(({ bars }) => bars.some(Boolean))
-  const width = MARGIN + LABELS_WIDTH + comparisons.length * PANEL_WIDTH
+  const width = MARGIN + LABELS_WIDTH + comparisonsIn(loads).length * PANEL_WIDTH
   const middle = topOf(loads.length) + FOOT
   const height = middle + topOf(costs.length) + FOOT + MARGIN / 2
   const size = `width="${width}" height="${height}"`

@@ -12,7 +12,7 @@ import {
   benchmarksChart,
   boundMark,
   CHART_TITLE,
-  comparisons,
+  comparisonsIn,
   isSaturated,
 } from './benchmarks-chart.ts'
 import { table, withPart } from './generated-parts.ts'
@@ -24,6 +24,7 @@ const CHART = 'benchmarks.svg'
 const CONTENDERS: Readonly<Record<string, string>> = {
   sync: 'Ottla, `sync`',
   os: 'Ottla, `os`',
+  small: 'Ottla in 256 MiB',
   kafka: 'Kafka',
   flushed: 'Kafka, `flush.messages=1`',
 }
@@ -34,6 +35,7 @@ const cell = (spread: Spread | undefined, format = withCommas) =>
   spread === undefined ? '' : spreadText(spread, format)
 
 function rateTable(loads: readonly LoadResult[]): string {
+  const comparisons = comparisonsIn(loads)
   const lines = loads.map((load) => [
     load.title,
     cell(load.sync?.rate, (rate) => withCommas(rate / 1_000)),
@@ -50,6 +52,7 @@ function costTable(
   figure: 'p99Ms' | 'cpuSecondsPerGB',
   unit: string,
 ): string {
+  const comparisons = comparisonsIn(loads)
   const lines = loads.map((load) => [
     load.title,
     cell(load.sync?.[figure]),

@@ -34,7 +34,7 @@ it('shows the median and the range of valid rounds, without trials and variants'
   const { 'benchmarks.md': page, 'benchmarks.svg': chart, '../README.md': readme } = filesWith()
   expect(page).toContain('abc1234 with Kafka 9.9.\nEach is the median of 3 rounds,')
   expect(page).toContain(
-    '| 16 KB, 12 partitions | 2 (1.5–3) | 0.20 (0.15–0.30) | 2.00 (1.50–3.00) | 4.00 (3.00–6.00) |  |',
+    '| 16 KB, 12 partitions | 2 (1.5–3) | 0.20 (0.15–0.30) | 2.00 (1.50–3.00) | 4.00 (3.00–6.00) |\n',
   )
   expect(page).toContain('| 16 KB, 12 partitions | 3 (3–3) | 1.50 (1.50–1.50) |')
   expect(chart?.match(/>\d\.\d\d</g)).toEqual(['>2.00<', '>4.00<', '>1.50<', '>1.50<'])
@@ -59,6 +59,15 @@ it.each([
   ],
 ])('records nothing if %s of 3 valid rounds', (message, turns) => {
   expect(() => filesWith(...turns)).toThrow(`${message} of 3 valid rounds`)
+})
+
+it('has a column for 256 MiB, also in the rows with TLS', () => {
+  const turns = ['sync', 'kafka', 'small'].flatMap((contender, at) =>
+    thrice(contender, { rate: [800, 1_000, 600][at] }, '16k-tls'),
+  )
+  const page = filesWith(...turns)['benchmarks.md']
+  expect(page).toContain('| neither waits | Ottla in 256 MiB |')
+  expect(page).toMatch(/\| 16 KB, TLS \|.* 0\.80 \(.*\| 0\.60 \(0\.60–0\.60\) \|\n/)
 })
 
 it('sizes a cluster by the slowest round', () => {
@@ -86,7 +95,7 @@ it('shows the latency of live traffic, and the rate of the load beside it', () =
   }
   const turns = [...live('sync', 30, 4_000), ...live('kafka', 10, 5_000)]
   const { 'benchmarks.md': page, 'benchmarks.svg': chart } = filesWith(...turns)
-  expect(page).toContain('| replay from the device | 4 (4–4) |  | 0.80 (0.80–0.80) |  |  |')
+  expect(page).toContain('| replay from the device | 4 (4–4) |  | 0.80 (0.80–0.80) |  |\n')
   expect(page).toContain('from the device | 1 (1–1) / 30 (30–30) | 1 (1–1) / 10 (10–10) |')
   expect(chart).toMatch(/#d4760a.*\n.*>3.00</)
   expect(() => filesWith(...turns, ...live('os', 20, 900, 0))).toThrow('has 0 of 3 valid rounds')
