@@ -17,7 +17,7 @@ Runs the suites that are named or chosen. Without any, it runs ${EVERY_RUN.join(
   --prepare      only installs what the suites need, for runs without a network
   --serial       runs one suite at a time
   --strict       counts a suite that cannot run on this machine as failed
-  --record       writes the results into results.json and the table of README.md
+  --record       writes the results into results.json, README.md and docs/compatibility.md
   --resume       records too, leaves out what has passed on this code, and gives a failure a second try`
 
 export function refuse(message: string): never {

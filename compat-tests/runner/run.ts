@@ -1,9 +1,10 @@
 import '../../test/instance-list.ts'
 import { spawnSync } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import { keepBuild } from '../../scripts/build-users.ts'
+import { COMPATIBILITY_PAGE, compatibilityPage } from '../../scripts/compatibility-page.ts'
 import { buildIfOutdated } from '../../scripts/entries/prepare.js'
 import { isSecured, nodeCount } from '../servers/nodes.ts'
 import { ottlaMain } from '../servers/ottla.ts'
@@ -88,6 +89,7 @@ function finished(suite: Suite, result: SuiteResult): void {
     refuse(`${suite.name} is not recorded, since the code has changed during the run`)
   }
   record(result, tested)
+  writeFileSync(COMPATIBILITY_PAGE, compatibilityPage())
 }
 
 /** A suite that cannot be started does not prevent the others from running. */
