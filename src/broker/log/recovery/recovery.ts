@@ -414,7 +414,9 @@ class Recovery {
     const first = this.#segments[kept]
     if (kept <= 0 || first === undefined) return
     const below = this.#segments.splice(0, kept)
-    const [newest] = this.#snapshots.upTo(first.baseOffset)
+    const [latest] = this.#snapshots.upTo(first.baseOffset)
+    // A replay from a snapshot before the oldest segment would miss the markers in between.
+    const newest = latest && latest.offset >= below[0]!.baseOffset ? latest : undefined
     const isTold = newest?.offset === first.baseOffset
     const fromOffset = newest?.offset ?? 0
     const needed = isTold ? kept : below.findLastIndex(({ baseOffset }) => baseOffset <= fromOffset)

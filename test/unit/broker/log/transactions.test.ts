@@ -76,6 +76,21 @@ describe('the last stable offset', () => {
       expect(files(env.disk, '.snapshot')).toEqual([])
     })
 
+    it('is not held by such a snapshot after a crash in the middle of a deletion', async () => {
+      const env = testEnv(new MemoryDisk())
+      const log = await openLog(env, { overrides })
+      write(log, 1, 0)
+      end(log, 1, 'commit')
+      write(log, 2, 0)
+      end(log, 2, 'commit')
+      log.append(batchOf(['kept']), 'client', 0)
+      await log.close()
+      const logs = [0, 1].map((offset) => `/data/t-0/${fileName(offset, '.log')}`)
+      for (const path of [...logs, ...[2, 3, 4, 5].map(snapshot)]) await env.disk.remove(path)
+      const hints = { recoveryPoint: 4, logStartOffset: 4, clean: false }
+      expect((await openLog(env, { overrides, hints })).lastStableOffset(5)).toBe(5)
+    })
+
     it('waits for a marker that only this replica has', async () => {
       const env = testEnv(new MemoryDisk())
       const log = await openLog(env, { overrides })
