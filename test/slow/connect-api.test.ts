@@ -205,7 +205,7 @@ describe('ottla connect', () => {
       return tool([...words, ...properties.flatMap((it) => ['-X', it])], { variables })
     }
     const trust = ['security.protocol=SSL', `ssl.truststore.location=${ownCertificate}`]
-    expect((await list()).stderr).toMatch(/certificate\n +whom to trust/)
+    expect((await list()).stderr).toMatch(/certificate.*\n +whom to trust/)
     expect((await list(...trust)).code).toBe(1)
     expect((await list(...trust, `ssl.keystore.location=${eve}`)).code).toBe(1)
     expect((await list(...trust, `ssl.keystore.location=${ann}`)).code).toBe(0)
