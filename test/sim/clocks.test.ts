@@ -286,6 +286,10 @@ describe('a leader on an old disk, whose follower has deleted more,', () => {
     await restart(run, () => {
       restores = [0, 1].map((id) => run.copyDisk(id))
     })
+    // Any whole copy may lead after a restart, and node 2 must be a follower.
+    const request = { electionType: 0, topicPartitions: null, timeoutMs: 10_000 }
+    await run.finish(run.client.send('ElectLeaders', 2, request))
+    await run.until(() => run.node(0).replicaOf(ORDERS)!.isLeader)
     await remove(run)
     await restart(run, () => {
       for (const restore of restores) restore()
