@@ -136,6 +136,19 @@ it.each([-1, 1])('a leader that has reported its commits refuses acks=%i', async
   await run.finish(stopped)
 })
 
+it('a leader that has reported its commits refuses to delete records', async () => {
+  const run = await cluster({ 'min.insync.replicas': '1' })
+  for (const id of [3, 2]) await run.stop(id)
+  run.internet.block(run.node(1).name, run.node(0).name)
+  const stopped = run.node(1).stop()
+  await run.pass(50)
+  const { log } = run.node(1).replicaOf(ORDERS)!
+  const { errorCode } = await run.finish(run.client.deleteRecords(ORDERS, 1))
+  expect([errorCode, log.logStartOffset]).toEqual([ErrorCode.NOT_LEADER_OR_FOLLOWER, 0])
+  run.internet.unblock()
+  await run.finish(stopped)
+})
+
 describe('the last leader was stopped cleanly, and stays down', () => {
   it.each(['1', '2', '3'])('a whole copy leads, with min.insync.replicas=%s', async (minInSync) => {
     const run = await cluster({ 'min.insync.replicas': minInSync })
@@ -163,12 +176,25 @@ describe('the last leader was stopped cleanly, and stays down', () => {
     expect(await run.read()).toBe('abc')
   })
 
+  it('a copy waits for a record that it took while it reported another partition', async () => {
+    const run = await cluster({ 'min.insync.replicas': '2' })
+    const other = await run.createTopicOn('other', REPLICAS)
+    for (const id of [3, 2]) await run.stop(id)
+    await run.finish(run.clientOf(other).produce(other, 1, batchOf('x')))
+    run.internet.block(run.node(1).name, run.node(0).name)
+    const stopped = run.node(1).stop()
+    await run.pass(50)
+    await run.writeToLeaderOnly('c')
+    run.internet.unblock()
+    await run.finish(stopped)
+    await run.start(3)
+    await run.pass(PATIENCE_MS)
+    expect(leaderOf(run)).toBe(-1)
+  })
+
   it('a record that it alone has holds up no other partition', async () => {
     const run = await cluster({ 'min.insync.replicas': '2' })
-    const assignments = [{ partitionIndex: 0, brokerIds: REPLICAS }]
-    const other = { name: 'other', numPartitions: -1, replicationFactor: -1, configs: [] }
-    const request = { topics: [{ ...other, assignments }], timeoutMs: 5_000, validateOnly: false }
-    await run.finish(run.client.send('CreateTopics', 5, request))
+    await run.createTopicOn('other', REPLICAS)
     for (const id of [3, 2]) await run.stop(id)
     await run.writeToLeaderOnly('c')
     await run.stop(1)
@@ -209,6 +235,9 @@ it.each(['stopped', 'cut off'])(
     await run.pass(1_000)
     const starts = REPLICAS.map((id) => run.node(id).replicaOf(ORDERS)?.log.logStartOffset)
     expect(starts).toEqual([1, 1, 1])
+    await run.pass(5_000)
+    const lines = [2, 3].flatMap((id) => run.node(id).logger.lines)
+    expect(lines.join('\n')).toMatch(/warn.*records that a returning replica has deleted/)
   },
 )
 

@@ -144,6 +144,15 @@ export class Machines {
     await this.#retried(() => this.client.createTopic(name, 1, entries))
   }
 
+  async createTopicOn(topic: string, brokerIds: readonly number[]): Promise<Partition> {
+    const assignments = [{ partitionIndex: 0, brokerIds }]
+    const topics = [
+      { name: topic, numPartitions: -1, replicationFactor: -1, assignments, configs: [] },
+    ]
+    await this.finish(this.client.send('CreateTopics', 5, { topics, timeoutMs: 5_000 }))
+    return { topic, index: 0 }
+  }
+
   /** Moves the partition to these nodes, of which the first leads. */
   async place(replicas: readonly number[]): Promise<void> {
     for (const step of [replicas.slice(0, 1), replicas]) {

@@ -27,6 +27,8 @@ interface LedPartition extends LeaderPartition {
 }
 
 const REPEATS = 'this leader deletes records that a former leader has deleted'
+const REPEATS_LATE =
+  'this leader deletes records that a returning replica has deleted; see docs/operating/recovery.md'
 const KEEPS =
   'followers have deleted records that this leader keeps, since a wrong clock may be the cause; see docs/operating/recovery.md'
 
@@ -200,6 +202,8 @@ export class LeaderState implements Deletions {
     const offset = deletedEndIn(log.epochIds.ended(log.logEndOffset), deletion)
     // A deletion beyond the shared records is of another history, as after a restore of this disk.
     if (offset !== deletion?.endOffset || offset <= log.logStartOffset) return
+    // These records were readable again, and a restore of some nodes may have meant that.
+    this.#replication.events.add('warn', this.#partition, {}, REPEATS_LATE)
     void this.#repeatDeletion(offset)
   }
 
@@ -240,8 +244,10 @@ export class LeaderState implements Deletions {
         this.#replication.events.add('warn', this.#partition, { brokerIds }, KEEPS)
       serve()
     } else if (step.type === 'record') remote.recordUncompared(step.uncompared, serve)
-    else if (step.type === 'repeat deletion') void this.#repeatDeletion(step.offset)
-    else if (step.type === 'hand over') {
+    else if (step.type === 'repeat deletion') {
+      this.#replication.events.add('info', this.#partition, {}, REPEATS)
+      void this.#repeatDeletion(step.offset)
+    } else if (step.type === 'hand over') {
       this.#partition.truncation.owe('unconfirmed')
       const follower = remote.find(step.brokerId)
       const epoch = this.#replication.eligibleEpoch(step.brokerId, true) ?? -1
@@ -254,7 +260,6 @@ export class LeaderState implements Deletions {
   async #repeatDeletion(offset: number): Promise<void> {
     const partition = this.#partition
     assert(offset <= partition.log.logEndOffset, 'only records that this log has are deleted')
-    this.#replication.events.add('info', partition, {}, REPEATS)
     this.#isTrimming = true
     try {
       partition.followHighWatermark(offset)
