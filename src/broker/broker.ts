@@ -537,11 +537,12 @@ async function stopParts(
   onStopStep?.('handing over its partitions')
   replicas.prepareHandover()
   const mayHaveController = async () => lifecycle?.mayHaveController() ?? false
-  if (handsOver) await replicas.drainForStop(STOP_DEADLINE_MS, mayHaveController)
+  if (handsOver) await replicas.drain(mayHaveController)
   if (handsOver && replicas.remoteLogs?.isTiering) await replicas.drainTiered(parts.connectionClock)
   const leftInOrder = handsOver
     ? await lifecycle?.shutDown(STOP_DEADLINE_MS, replicas.endUnreportedCommits())
     : undefined
+  if (handsOver) await replicas.handovers.whenOver()
   lifecycle?.stop()
   parts.diskWatch.stop()
   if (leftInOrder === false) context.logger.warn({}, 'stopping before leadership was handed over')

@@ -87,8 +87,9 @@ export function makeNode(
         requestTimeoutMs: () => config.get('controller.quorum.request.timeout.ms'),
       })
   metadata.subscribe(() => channel?.leaveFormerLeader())
-  const asked = { silentLeaders: () => replicas.silentLeaders, drain: () => replicas.drain() }
-  const lifecycle = channel && makeLifecycle(node, open, metadataLog, { channel, failed, ...asked })
+  const silentLeaders = () => replicas.silentLeaders
+  const lifecycle =
+    channel && makeLifecycle(node, open, metadataLog, { channel, silentLeaders, failed })
   const listenerName = nodeListeners(config).ofBrokers?.name ?? ''
   const brokerAt = (id: number) =>
     new MovingPeer(brokers, () => metadata.current.brokers.get(id)?.endpoints.get(listenerName))
@@ -267,7 +268,7 @@ function makeLifecycle(
   node: NodeContext,
   open: OpenListeners,
   metadataLog: RaftDriver,
-  parts: Pick<BrokerLifecycleOptions, 'channel' | 'silentLeaders' | 'drain' | 'failed'>,
+  parts: Pick<BrokerLifecycleOptions, 'channel' | 'silentLeaders' | 'failed'>,
 ): BrokerLifecycle | undefined {
   const { config, clock, logs, brokerId, metadata } = node
   if (!hasRole(config, 'broker')) return undefined
@@ -344,9 +345,9 @@ function makeController(
 }
 
 /**
- * Fails the requests to a broker when it is fenced, since it may hang. Once a broker is back, it and
- * the others give up the stalled connections between them: TCP may wait many seconds before it tries
- * those again.
+ * Fails the requests to a broker when it is fenced, since it may hang. One that stops still serves its
+ * followers, so only stalled requests fail. Once a broker is back, it and the others give up the
+ * stalled connections between them: TCP may wait many seconds before it tries those again.
  */
 function renewConnections(
   { metadata, brokerId }: NodeContext,
@@ -360,7 +361,8 @@ function renewConnections(
     for (const [id, broker] of brokers) {
       const [was, endpoint] = [before.get(id), broker.endpoints.get(listener)]
       if (was === undefined || was === broker || endpoint === undefined) continue
-      if (broker.fenced && !was.fenced) peers.interrupt(endpoint)
+      if (broker.fenced && !was.fenced)
+        peers.interrupt(endpoint, broker.inControlledShutdown ? STALLED_MS : undefined)
       if (id === brokerId || !broker.fenced)
         peers.interrupt(id === brokerId ? undefined : endpoint, STALLED_MS)
     }

@@ -22,8 +22,6 @@ export interface BrokerLifecycleOptions extends BrokerLeaseOptions {
   readonly maxPartitions?: () => number | undefined
   /** Returns the brokers that do not answer the fetches of this broker. */
   readonly silentLeaders?: () => number[]
-  /** Resolves when the leaderships of this broker can move without a loss. */
-  readonly drain?: () => Promise<void>
   /** Reports whether enough voters run for one of them to be the controller. */
   readonly mayHaveController: () => Promise<boolean>
   /**
@@ -95,9 +93,6 @@ export class BrokerLifecycle {
   #mayStop = false
   /** True once a heartbeat with `wantShutDown` has been answered, or has failed. */
   #hasAskedToStop = false
-  /** The controller's request to drain that is being carried out, and one that it must hear is done. */
-  #drainId = 0
-  #drainedId = 0
   /** True if there was no controller to agree to the shutdown, and too few voters to elect one. */
   #isStranded = false
 
@@ -212,7 +207,10 @@ export class BrokerLifecycle {
 
   /** False if too few voters run. One that refuses the question runs. */
   mayHaveController(): Promise<boolean> {
-    return this.#options.mayHaveController().catch(() => true)
+    return this.#options.mayHaveController().catch((error: unknown) => {
+      if (error instanceof KafkaError || error instanceof NetworkError) return true
+      throw error
+    })
   }
 
   /** Stops sending heartbeats. Idempotent. */
@@ -233,7 +231,7 @@ export class BrokerLifecycle {
       this.#hasAskedToStop = asksToStop
       this.#settle()
       const isOutdated = this.#saidCordoned !== this.#options.isCordoned()
-      const changes = this.#isFenced || this.#wantShutDown || isOutdated || this.#drainId !== 0
+      const changes = this.#isFenced || this.#wantShutDown || isOutdated
       const longestMs = this.#isUnheard
         ? EAGER_HEARTBEAT_MS
         : Math.floor(this.lease.sessionMs / HEARTBEATS_PER_SESSION)
@@ -259,8 +257,6 @@ export class BrokerLifecycle {
     if (lacksRoom && !this.#lackedRoom) this.lease.yield()
     this.#lackedRoom = lacksRoom
     this.#saidCordoned = this.#options.isCordoned()
-    const drainedId = this.#drainedId
-    if (drainedId !== 0) this.#drainId = this.#drainedId = 0
     try {
       const response = await channel.heartbeat({
         brokerId: this.#options.brokerId,
@@ -272,10 +268,8 @@ export class BrokerLifecycle {
         isCordoned: this.#saidCordoned,
         maxPartitions: this.#options.maxPartitions?.() ?? 0,
         silentLeaders: this.#options.silentLeaders?.() ?? [],
-        drainedId,
         hasReportedCommits: this.#hasReportedCommits,
       })
-      if (response.drainId && this.#drainId === 0) void this.#drain(response.drainId)
       const { isFenced, shouldShutDown } = response
       this.lease.renew(response, fromMs, sentMs)
       this.#isUnheard = fromMs < this.lease.wokeAtMs
@@ -301,12 +295,6 @@ export class BrokerLifecycle {
       else logger.error(fields, 'heartbeat refused')
       if (this.#wantShutDown) this.#isStranded = !(await this.#options.mayHaveController())
     }
-  }
-
-  async #drain(id: number): Promise<void> {
-    this.#drainId = id
-    await this.#options.drain?.()
-    this.#drainedId = id
   }
 
   /**

@@ -12,7 +12,6 @@ import type { BrokerPresence } from './broker-presence.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import type { ControllerOptions } from './controller-options.ts'
 import type { Decide, Decision } from './decision.ts'
-import { DrainRequests } from './drain-requests.ts'
 import { arePreferredInSync, decideBalancing, haveCaughtUp } from './elect-leaders.ts'
 import { ElectionRules } from './election.ts'
 import { initialFeatureLevels } from './features.ts'
@@ -37,8 +36,6 @@ import {
  * a controller may still answer heartbeats after it has been replaced.
  */
 const LONG_SESSION_MS = 10_000
-/** A leader gets a session to learn that it must drain its partitions, and this long to do it. */
-const DRAIN_MS = 2_000
 const MAX_SETTLING_MS = 10_000
 
 /** Manages which brokers are registered and which are in service. Used by the active controller. */
@@ -56,7 +53,6 @@ export class BrokerRegistry {
   readonly #firstRecords: () => readonly MetadataRecord[]
   readonly #sessions = new BrokerSessions()
   readonly #periodicTasks: PeriodicTasks
-  readonly #drains: DrainRequests
   /**
    * Epochs of brokers that were fenced because their process seemed to be gone, by broker id. Some
    * may turn out to be alive.
@@ -84,7 +80,6 @@ export class BrokerRegistry {
     this.#lastLeader = options.lastLeader
     this.#timeouts = options.timeouts
     this.#firstRecords = options.firstRecords ?? (() => [])
-    this.#drains = new DrainRequests(this.#clock)
     this.#periodicTasks = new PeriodicTasks(this.#clock, this.#logger, {
       sessionMs: () => this.#sessionMs,
       balanceMs: () => this.#config.get('leader.imbalance.check.interval.seconds') * 1_000,
@@ -230,31 +225,7 @@ export class BrokerRegistry {
     if (change !== undefined) this.#logger.info({ brokerId }, change)
     if (this.#sessions.isDoubted(brokerId)) void this.#endDoubt(brokerId)
     const unansweredFollowers = this.#sessions.unansweredBy(brokerId)
-    const drainId = this.#drains.heard(brokerId, heartbeat.drainedId)
-    return { ...decision, metadataOffset: this.#store.current.offset, unansweredFollowers, drainId }
-  }
-
-  /** Writes a planned change. The leaders that it replaces first drain their partitions. */
-  async writeAfterDraining<Response>(decide: Decide<Response>): Promise<Response> {
-    const leaderIds = new Set<number>()
-    const response = await this.#writer.write((image) => {
-      const decision = decide(image)
-      for (const record of decision.records) {
-        if (record.type !== 'PartitionChangeRecord') continue
-        const { topicId, partitionIndex } = record
-        const { leaderId = -1 } = image.topicsById.get(topicId)?.partitions[partitionIndex] ?? {}
-        const isRunning = this.#sessions.isAlive(
-          leaderId,
-          this.#clock.monotonicMs(),
-          this.#sessionMs,
-        )
-        if (isRunning && (record.leaderId ?? leaderId) !== leaderId) leaderIds.add(leaderId)
-      }
-      return leaderIds.size === 0 ? decision : { ...decision, records: [] }
-    })
-    if (leaderIds.size === 0) return response
-    await Promise.all([...leaderIds].map((id) => this.#drains.ask(id, this.#sessionMs + DRAIN_MS)))
-    return this.#writer.write(decide)
+    return { ...decision, metadataOffset: this.#store.current.offset, unansweredFollowers }
   }
 
   /**
@@ -291,7 +262,6 @@ export class BrokerRegistry {
   /** Called when this node is no longer the active controller, or stops. Idempotent. */
   end(): void {
     this.#periodicTasks.end()
-    this.#drains.end()
     this.#lastLeader?.resigned(this.#grantedMs)
   }
 
@@ -410,7 +380,7 @@ export class BrokerRegistry {
 
   async #balanceLeaders(): Promise<void> {
     if (!this.#config.get('auto.leader.rebalance.enable')) return
-    const moved = await this.writeAfterDraining((image) => {
+    const moved = await this.#writer.write((image) => {
       const decision = decideBalancing(image, this.#config)
       if (decision.response === 0 && arePreferredInSync(image)) this.#inheritedEpochs.clear()
       return decision

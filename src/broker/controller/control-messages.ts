@@ -95,7 +95,6 @@ export function heartbeatFromWire(wire: Heartbeat): BrokerHeartbeat {
     needsLongSession: !wire.acceptsShortSession,
     silentLeaders: wire.silentLeaders ?? [],
     maxPartitions: wire.maxPartitions ?? 0,
-    drainedId: wire.drainedId ?? null,
     hasReportedCommits: wire.hasReportedCommits ?? false,
   }
 }
@@ -107,7 +106,6 @@ export function heartbeatResponseFromWire(wire: HeartbeatResponse): BrokerHeartb
     sessionMs: wire.sessionTimeoutMs || Number.POSITIVE_INFINITY,
     metadataOffset: toNumber(wire.metadataOffset ?? 0),
     unansweredFollowers: wire.unansweredFollowers ?? [],
-    drainId: wire.drainId ?? 0,
   }
 }
 

@@ -172,7 +172,7 @@ export class Controller {
   }
 
   async electLeaders(request: ElectionRequest): Promise<readonly Election[]> {
-    const elections = await this.brokers.writeAfterDraining((image) =>
+    const elections = await this.#writer.write((image) =>
       decideElectLeaders(image, this.#config, request),
     )
     const elected = elections.filter(({ error }) => error === undefined).length
@@ -190,7 +190,7 @@ export class Controller {
     reassignments: readonly Reassignment[],
     rules: ReassignmentRules,
   ): Promise<readonly Outcome<undefined>[]> {
-    return this.brokers.writeAfterDraining((image) =>
+    return this.#writer.write((image) =>
       decideReassignments(image, this.#config, reassignments, rules),
     )
   }

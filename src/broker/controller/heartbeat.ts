@@ -29,8 +29,6 @@ export interface BrokerHeartbeat {
   readonly silentLeaders?: number[]
   /** The most replicas that the memory of the broker holds, or 0 if that sets no limit. */
   readonly maxPartitions?: number
-  /** The `drainId` that the broker has just carried out, or 0. Null if its release cannot. */
-  readonly drainedId?: number | null
   /** With `wantShutDown`: see `RegisteredBroker.hasReportedCommits`. */
   readonly hasReportedCommits?: boolean
 }
@@ -51,8 +49,6 @@ export interface BrokerHeartbeatReply extends HeartbeatDecision {
   readonly metadataOffset: number
   /** The followers that have reported that this broker does not answer their fetches. */
   readonly unansweredFollowers: number[]
-  /** Unless 0, leaderships of this broker are about to move. See `DrainRequests`. */
-  readonly drainId?: number
 }
 
 /**

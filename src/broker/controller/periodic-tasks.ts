@@ -23,7 +23,6 @@ export class PeriodicTasks {
   #timer: Timer | undefined
   #nextBalanceMs = 0
   #isFirstInterval = true
-  #isBalancing = false
   /** A counter of the calls of `begin` and `end`, so that an outdated step schedules no other. */
   #shift = 0
 
@@ -64,22 +63,13 @@ export class PeriodicTasks {
   }
 
   async #step(): Promise<void> {
-    await this.#run(() => this.#work.fenceSilentBrokers())
-    if (this.#isBalancing) return
-    if (this.#clock.monotonicMs() >= this.#nextBalanceMs) {
-      this.#nextBalanceMs = this.#clock.monotonicMs() + this.#work.balanceMs()
-      this.#isFirstInterval = false
-    } else if (!this.#isFirstInterval || !this.#work.balancesEarly()) return
-    // Balancing waits for the leaders, and silent brokers must be fenced meanwhile.
-    this.#isBalancing = true
-    void this.#run(() => this.#work.balanceLeaders()).finally(() => {
-      this.#isBalancing = false
-    })
-  }
-
-  async #run(task: () => Promise<void>): Promise<void> {
     try {
-      await task()
+      await this.#work.fenceSilentBrokers()
+      if (this.#clock.monotonicMs() >= this.#nextBalanceMs) {
+        this.#nextBalanceMs = this.#clock.monotonicMs() + this.#work.balanceMs()
+        this.#isFirstInterval = false
+      } else if (!this.#isFirstInterval || !this.#work.balancesEarly()) return
+      await this.#work.balanceLeaders()
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
       if (error.code !== ErrorCode.NOT_CONTROLLER) {

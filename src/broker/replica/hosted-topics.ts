@@ -15,12 +15,11 @@ import { FetchWakeups } from './fetch/fetch-wakeups.ts'
 import { FolderQueue } from './folder-queue.ts'
 import { FollowerFetchers } from './follower/follower-fetchers.ts'
 import type { ConnectToLeader } from './follower/leader-endpoint.ts'
+import { Handovers } from './handovers.ts'
 import { ComparisonWaits } from './leader/comparison-waits.ts'
-import { Drains } from './leader/drains.ts'
 import type { PartitionAlterations } from './leader/isr-changes.ts'
 import { IsrChanges } from './leader/isr-changes.ts'
 import { LagChecks } from './leader/lag-checks.ts'
-import { OpenAcks } from './leader/open-acks.ts'
 import type { FollowerReports } from './leader/silent-followers.ts'
 import { handOverUnopened } from './leader/unopened-leader.ts'
 import { UnreportedCommits } from './leader/unreported-commits.ts'
@@ -115,8 +114,9 @@ export class HostedTopics {
   wasClean: boolean
   readonly comparisons: ComparisonWaits
   readonly truncated: TruncatedRecords
-  readonly drains: Drains
+  readonly handovers: Handovers
   readonly unreported: UnreportedCommits
+  isDraining = false
   isStopped = false
 
   constructor(
@@ -131,9 +131,11 @@ export class HostedTopics {
     this.wasClean = wasClean
     const online = directories.flatMap(({ offline, path }) => (offline === undefined ? path : []))
     this.truncated = new TruncatedRecords(disk, online)
-    this.drains = new Drains(clock, () => this.partitions())
     this.unreported = new UnreportedCommits(disk, logger, online)
     this.comparisons = new ComparisonWaits(clock)
+    const isServed = (partition: Partition) => this.fetchers.isServed(partition)
+    const registered = (id: number) => this.#registered(id)
+    this.handovers = new Handovers({ clock, brokerId, registered, isServed })
     this.#wakeups = new FetchWakeups(clock)
     this.#folders = new FolderQueue(clock)
     const brokerEpoch = () => this.#registered(brokerId)?.brokerEpoch ?? -1
@@ -157,8 +159,7 @@ export class HostedTopics {
         if (broker === undefined || (broker.lacksRoom && !isNeeded)) return undefined
         return broker.fenced || broker.inControlledShutdown ? undefined : broker.brokerEpoch
       },
-      drains: this.drains,
-      openAcks: new OpenAcks(clock, connect),
+      isDraining: () => this.isDraining,
       unreported: this.unreported,
       isrChanges: new IsrChanges({ clock, logger, alterations, brokerEpoch }),
       isInTouch: options.isInTouch,
@@ -240,7 +241,7 @@ export class HostedTopics {
   stop(): void {
     this.isStopped = true
     this.#lagChecks.stop()
-    this.drains.stop()
+    this.handovers.stop()
     this.#openAgain?.cancel()
     this.fetchers.stop()
     this.#replication.isrChanges.stop()
@@ -298,14 +299,22 @@ export class HostedTopics {
       // New configs of the topic matter to the high watermark, but only if there are followers.
       const isSame = partition === before[index] && (hasSameConfigs || !open?.hasFollowers)
       if (open !== undefined && isSame) continue
-      const isHosted = partition.replicas.includes(this.#options.brokerId)
-      if (open !== undefined) {
-        if (isHosted) this.#giveRole(topic, open)
-        else this.#leave(topic, open)
-      } else if (isHosted) {
+      if (open !== undefined) this.#update(topic, open)
+      else if (partition.replicas.includes(this.#options.brokerId)) {
         if (!topic.opening.has(index)) this.#open(topic, index)
       } else if (topic.failed.delete(index)) this.#options.logs.giveUp(image.name, index)
     }
+  }
+
+  /** Applies the latest metadata to an open partition, unless its leader has to hand over first. */
+  #update(topic: HostedTopic, partition: Partition): void {
+    const image = topic.image.partitions[partition.index]
+    if (image === undefined || partition.closed) return
+    const { brokerId } = this.#options
+    if (this.handovers.delays(partition, image, () => this.#update(topic, partition))) {
+      if (image.leaderId !== brokerId) partition.leaderState.follows(image)
+    } else if (image.replicas.includes(brokerId)) this.#giveRole(topic, partition)
+    else this.#leave(topic, partition)
   }
 
   /**
@@ -350,7 +359,6 @@ export class HostedTopics {
       this.fetchers.unfollow(partition)
       partition.resign(leaderEpoch)
     } else {
-      partition.leaveAcksTo(leaderId)
       partition.follow(image)
       this.fetchers.follow(partition)
     }
@@ -360,7 +368,6 @@ export class HostedTopics {
   #leave(topic: HostedTopic, partition: Partition): void {
     topic.partitions[partition.index] = undefined
     const { leaderId = -1 } = topic.image.partitions[partition.index] ?? {}
-    partition.leaveAcksTo(leaderId)
     this.#close(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER, leaderId)
   }
 

@@ -35,6 +35,8 @@ export class PartitionTruncation {
   /** See `FollowerStanding` for these two. */
   #owedCopy: CopyKind | undefined
   #acknowledgedEnd = 0
+  /** True if the next leader has fetched all up to `#acknowledgedEnd`. */
+  #isHandedOver = false
   readonly #copies: LogCopies
   readonly #replication: Replication
   readonly #partition: Follower
@@ -58,7 +60,8 @@ export class PartitionTruncation {
   /** Copies what it has acknowledged and not seen committed, since it will not compare its log. */
   async setAsideUnreplicated(leaderId: number): Promise<void> {
     const { topic, index: partition, log, highWatermark: from, config } = this.#partition
-    if (this.#acknowledgedEnd <= from || config['unclean.leader.election.enable']) return
+    if (this.#isHandedOver || this.#acknowledgedEnd <= from) return
+    if (config['unclean.leader.election.enable']) return
     try {
       await this.#copies.make(log, { from, kind: 'unconfirmed' }, leaderId)
     } catch (error) {
@@ -70,7 +73,13 @@ export class PartitionTruncation {
 
   /** Called when this leader acknowledges batches with acks=1. */
   noteAcknowledged(endOffset: number): void {
-    this.#acknowledgedEnd = Math.max(this.#acknowledgedEnd, endOffset)
+    if (endOffset <= this.#acknowledgedEnd) return
+    this.#acknowledgedEnd = endOffset
+    this.#isHandedOver = false
+  }
+
+  noteHandedOver(): void {
+    this.#isHandedOver = true
   }
 
   /** Called for a follower in the ISR. */

@@ -115,7 +115,7 @@ export class Partition {
   readonly #keySource: KeySource | undefined
   readonly #replication: Replication
   readonly #onProgress: PartitionOptions<Partition>['onProgress']
-  #awaitingLeader = new PendingAppends()
+  readonly #awaitingLeader = new PendingAppends()
   readonly #awaitingCommit = new PendingAppends()
 
   constructor(options: PartitionOptions<Partition>) {
@@ -214,14 +214,19 @@ export class Partition {
     this.log.forgetEmptyEpoch()
   }
 
-  /** Called before a leader is replaced. If it drains, its waiting appends with acks=1 outlast that. */
-  leaveAcksTo(successorId: number): void {
-    const { drains, openAcks } = this.#replication
-    if (!this.isLeader || successorId === -1) return
-    if (this.#awaitingLeader.isEmpty || !drains.includes(this)) return
-    const { topic, index, leaderEpoch } = this
-    openAcks.add(successorId, { topic, index, leaderEpoch, appends: this.#awaitingLeader })
-    this.#awaitingLeader = new PendingAppends()
+  /** Refuses clients from now on, but serves followers. See `Handovers`. */
+  handOver(successorId: number): void {
+    const { remote, isSureToLead } = this.leaderState
+    if (remote === undefined || remote.isReplaced) return
+    remote.isReplaced = remote.hasYielded = true
+    // A successor that no longer fetches would lack the batches that are not answered yet.
+    const keepsAcks = isSureToLead && remote.isFollowedBy(remote.find(successorId))
+    if (keepsAcks) this.#answerLeaderAcks()
+    this.giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER, keepsAcks)
+  }
+
+  get hasOpenAcks(): boolean {
+    return !this.#awaitingLeader.isEmpty || !this.#awaitingCommit.isEmpty
   }
 
   /**
@@ -236,7 +241,7 @@ export class Partition {
     this.leaderEpoch = leaderEpoch
     this.leaderState.end()
     this.verifications.outdate()
-    this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    this.giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   /**
@@ -249,7 +254,7 @@ export class Partition {
     this.leaderState.end()
     this.truncation.end()
     this.closed = true
-    this.#giveUp(errorCode)
+    this.giveUp(errorCode)
   }
 
   /** Makes parked fetches and watchers look again, at the end of the turn. */
@@ -395,7 +400,7 @@ export class Partition {
 
   #followerProgressed(): void {
     this.#advanceHighWatermark()
-    if (this.#replication.drains.includes(this)) this.#answerLeaderAcks()
+    if (this.#replication.isDraining()) this.#answerLeaderAcks()
   }
 
   /**
@@ -403,7 +408,7 @@ export class Partition {
    * periodically: no event announces either.
    */
   lookAfterFollowers(): void {
-    if (!this.isLeader) return
+    if (!this.isLeader || this.leaderState.remote?.isReplaced) return
     if (this.log.failed !== undefined) {
       this.leaderState.remote?.leave()
       return
@@ -415,7 +420,7 @@ export class Partition {
     this.leaderState.remote?.reportCommits()
     this.#advanceHighWatermark()
     // Clients that wait for this leader should look for another one.
-    if (!this.leaderState.mayStillLead) this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (!this.leaderState.mayStillLead) this.giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   get hasFollowers(): boolean {
@@ -508,7 +513,7 @@ export class Partition {
     if (this.closed) return
     this.changes.changed()
     if (this.log.failed !== undefined) {
-      this.#giveUp(ErrorCode.KAFKA_STORAGE_ERROR)
+      this.giveUp(ErrorCode.KAFKA_STORAGE_ERROR)
       this.leaderState.remote?.leave()
       return
     }
@@ -521,7 +526,8 @@ export class Partition {
   #answerLeaderAcks(): void {
     // Appends with acks=1 are answered after the high watermark has moved, so that with one in-sync
     // replica the end offset includes them at once. They fail if this leader was replaced.
-    const errorCode = this.isLeader ? this.refusal(-1) : ErrorCode.NONE
+    const isOwed = !this.isLeader || this.leaderState.remote?.isReplaced
+    const errorCode = isOwed ? ErrorCode.NONE : this.refusal(-1)
     const sure = errorCode === ErrorCode.NONE ? undefined : this.leaderState.whenSure()
     if (sure === undefined)
       this.#awaitingLeader.settleUpTo(this.leaderState.acknowledge(), errorCode)
@@ -534,9 +540,10 @@ export class Partition {
    */
   #advanceHighWatermark(): void {
     let offset = this.durableOffset
-    if (this.leaderState.remote !== undefined) {
-      if (!this.leaderState.remote.isElrKnown || this.isComparing) return
-      offset = this.leaderState.remote.committedUpTo(offset)
+    const { remote } = this.leaderState
+    if (remote !== undefined) {
+      if (!remote.isElrKnown || remote.isReplaced || this.isComparing) return
+      offset = remote.committedUpTo(offset)
       if (!this.hasEnoughInSync) {
         if (this.#replication.rules.awaitsIsr && !this.internal) return
         // The records are stored, but on fewer replicas than the producer asked for.
@@ -545,7 +552,7 @@ export class Partition {
       }
     }
     if (offset <= this.highWatermark) return
-    if (this.leaderState.remote?.mayCommit(offset) ?? true) this.#raiseHighWatermark(offset)
+    if (remote?.mayCommit(offset) ?? true) this.#raiseHighWatermark(offset)
   }
 
   #raiseHighWatermark(offset: number): void {
@@ -576,8 +583,9 @@ export class Partition {
     return this.leaderState.hasEnoughInSync
   }
 
-  #giveUp(errorCode: ErrorCode): void {
-    this.#awaitingLeader.settleAll(errorCode)
+  /** Fails all that waits for this replica. */
+  giveUp(errorCode: ErrorCode, keepsLeaderAcks = false): void {
+    if (!keepsLeaderAcks) this.#awaitingLeader.settleAll(errorCode)
     this.#awaitingCommit.settleAll(errorCode)
     this.leaderState.awaitingDeletion.settleAll(errorCode)
     this.wakeReaders()

@@ -1,7 +1,7 @@
 import { type ControlRequest, type ControlResponseBody, ErrorCode, KafkaError } from '#protocol'
 import { type ReplicaRules, replicaRulesOf } from '../../config/like/rules/replicas.ts'
 import { type Clock, DiskError } from '../../env/env.ts'
-import { pause, within } from '../../env/pause.ts'
+import { endOfTurn, pause, within } from '../../env/pause.ts'
 import type { TruncatedRecords } from '../log/deletion/truncated-records.ts'
 import type { Scrubber } from '../log/scrub/scrubber.ts'
 import { noteLeadership } from '../tiered/last-leader.ts'
@@ -10,7 +10,9 @@ import { ReaderStarts } from './backlog/reader-starts.ts'
 import { FetchMemory } from './fetch/fetch-memory.ts'
 import { readReplicaFor, selectsReplicas } from './fetch/read-replica.ts'
 import type { FollowerLag } from './follower/follower-fetchers.ts'
+import type { Handovers } from './handovers.ts'
 import { HostedTopics, type ReplicaManagerOptions } from './hosted-topics.ts'
+import { whenDrained } from './leader/drain.ts'
 import type { Partition } from './partition.ts'
 import type { ProducerChecks } from './produce/producer-checks.ts'
 import { RetryOrder } from './produce/retry-order.ts'
@@ -151,16 +153,17 @@ export class ReplicaManager {
     for (const partition of this.partitions()) partition.wakeReaders()
   }
 
-  /** See `Drains.drainAll`. */
-  drain(): Promise<void> {
-    return this.#topics.drains.drainAll()
-  }
-
   /** Also reports the records that a leader has taken alone, so that only their partition waits for it. */
-  drainForStop(changeMs: number, mayHaveController: () => Promise<boolean>): Promise<void> {
+  async drain(mayHaveController: () => Promise<boolean>): Promise<void> {
+    this.#topics.isDraining = true
+    await this.handovers.whenOver()
     for (const { leaderState } of this.partitions())
       if (leaderState.remote?.isAheadOfLastKnown) void leaderState.remote.countAsCommit()
-    return this.#topics.drains.drainAll(changeMs, mayHaveController)
+    await whenDrained(this.#options.clock, this.partitions(), mayHaveController)
+  }
+
+  get handovers(): Handovers {
+    return this.#topics.handovers
   }
 
   /** Returns true if the replicas of `lastKnownElr` may lead instead. See `UnreportedCommits.end`. */
@@ -211,7 +214,16 @@ export class ReplicaManager {
     for (const partition of this.partitions()) {
       noteLeadership(partition)
       if (partition.leaderState.inSyncFollowers.length > 0) partition.resign(partition.leaderEpoch)
+      else if (partition.hasFollowers && partition.hasOpenAcks) void this.#failOnceStored(partition)
     }
+  }
+
+  /** A leader that is alone in its ISR answers what its disks suffice for. The rest waits for others. */
+  async #failOnceStored(partition: Partition): Promise<void> {
+    await Promise.allSettled([partition.log.flush()])
+    await this.#topics.unreported.stored
+    await endOfTurn(this.#options.clock)
+    partition.giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   /** Closes all partitions and answers all that waits. `LogManager` closes the logs. */

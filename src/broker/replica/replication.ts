@@ -1,9 +1,7 @@
 import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
 import type { Clock, Logger, Random } from '../../env/env.ts'
 import type { TruncatedRecords } from '../log/deletion/truncated-records.ts'
-import type { Drains } from './leader/drains.ts'
 import type { IsrChanges } from './leader/isr-changes.ts'
-import type { OpenAcks } from './leader/open-acks.ts'
 import type { UnreportedCommits } from './leader/unreported-commits.ts'
 import type { PartitionEvents } from './partition-events.ts'
 
@@ -37,8 +35,8 @@ export interface Replication {
    * reach `min.insync.replicas`: only committed records can be deleted.
    */
   readonly eligibleEpoch: (brokerId: number, isNeeded?: boolean) => number | undefined
-  readonly drains: Drains
-  readonly openAcks: OpenAcks
+  /** Reports whether this broker stops. It then answers acks=1 only when the ISR has the batch. */
+  readonly isDraining: () => boolean
   readonly unreported: UnreportedCommits
   readonly isrChanges: IsrChanges
   /** Reports whether no other broker can have replaced this one as a leader unnoticed. */

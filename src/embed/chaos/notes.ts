@@ -24,7 +24,7 @@ export const NOTES = {
   ),
   lossWithAcksOne: noteOf(
     'leader-move',
-    'A leader moved in a topic that is written with acks=1, the default of some clients. That loses acknowledged records which the new leader has not copied yet. Set acks=all.',
+    'A leader moved in a topic that is written with acks=1, the default of some clients. On Kafka, and in any failover, that loses acknowledged records which the new leader has not copied yet. Set acks=all.',
   ),
   partialRetryOfKafkajs: noteOf(
     'leader-move',

@@ -1,5 +1,6 @@
 import type { ErrorCode } from '#protocol'
 import type { DecompressionLimits } from '../../../records/codecs/codec.ts'
+import type { Handovers } from '../handovers.ts'
 import type { Partition } from '../partition.ts'
 import type { FollowerIdentity } from '../replication.ts'
 import type { ReplicationThrottle } from '../replication-throttle.ts'
@@ -17,6 +18,7 @@ export interface PartitionDirectory {
   readonly delaysHighWatermarks: boolean
   readonly throttle: ReplicationThrottle
   readonly fetchMemory: FetchMemory
+  readonly handovers: Pick<Handovers, 'whenTakenOver'>
 }
 
 /** The fetch that is answering the last request of a session. */

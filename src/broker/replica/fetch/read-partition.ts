@@ -45,7 +45,9 @@ export function readPartition(
   const refusal = refusalOfFetch(fetch.options, target, partition)
   if (refusal !== ErrorCode.NONE) {
     const isOfClient = fetch.options.follower === undefined
-    const sure = isOfClient ? partition.leaderState.whenSure() : undefined
+    const sure = isOfClient
+      ? (fetch.directory.handovers.whenTakenOver(partition) ?? partition.leaderState.whenSure())
+      : undefined
     if (sure !== undefined) return sure.then(() => readPartition(fetch, target))
     fetch.addError(target, refusal)
     return undefined

@@ -229,6 +229,7 @@ export class FetchedPartitions {
     const { clock, config, logger, events, leaderId } = this.#options
     const { topic, index: partition } = followed.partition
     followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
+    followed.isRefused = errorCode !== ErrorCode.UNKNOWN_LEADER_EPOCH
     const fields = { topic, partition, leaderId, errorCode, reason }
     logger.debug(fields, 'a partition could not be fetched')
     if (isRetriable(errorCode)) return

@@ -35,6 +35,8 @@ export class FollowedPartition implements IdlePartition {
   told: Position | undefined = undefined
   /** Why the log must be copied again. That waits until this replica cannot be elected. */
   copyReason: CopyReason = CopyReason.NONE
+  /** True if the last fetch has failed, other than at a leader that does not know its epoch yet. */
+  isRefused = false
   #retryMs = FIRST_RETRY_MS
   /** The high watermark in the leader's last response. */
   #leaderHighWatermark = Number.POSITIVE_INFINITY
@@ -94,6 +96,7 @@ export class FollowedPartition implements IdlePartition {
   }
 
   succeeded(): void {
+    this.isRefused = false
     this.#retryMs = FIRST_RETRY_MS
   }
 

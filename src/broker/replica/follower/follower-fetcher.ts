@@ -101,6 +101,12 @@ export class FollowerFetcher {
     )
   }
 
+  /** Reports whether the leader still answers the fetches for the partition. */
+  isServed({ topicId, index }: Partition): boolean {
+    const followed = this.#followed.get(keyOfPartition(topicId, index))
+    return followed?.isRefused === false && !followed.isToldLost && this.#failures === 0
+  }
+
   follow(partition: Partition): void {
     const key = keyOfPartition(partition.topicId, partition.index)
     const before = this.#followed.get(key)

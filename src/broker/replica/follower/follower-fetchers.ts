@@ -71,6 +71,10 @@ export class FollowerFetchers {
     )
   }
 
+  isServed(partition: Partition): boolean {
+    return this.#fetchers.get(this.#fetcherOf.get(partition) ?? '')?.isServed(partition) ?? false
+  }
+
   /** Fetches the partition from its current leader from now on. */
   follow(partition: Partition): void {
     const key = this.#keyFor(partition)

@@ -1,10 +1,4 @@
-import type {
-  FetchRequestDraft,
-  FetchResponse,
-  OffsetForLeaderEpochRequestDraft,
-  OffsetForLeaderEpochResponse,
-  OttlaDurableOffsetsRequestDraft,
-} from '#protocol'
+import type { FetchRequestDraft, FetchResponse, OttlaDurableOffsetsRequestDraft } from '#protocol'
 
 /** The part of another broker that a follower needs. All rejections are `NetworkError`. */
 export interface LeaderEndpoint {
@@ -13,11 +7,6 @@ export interface LeaderEndpoint {
    * called while a large response is arriving.
    */
   fetch(request: FetchRequestDraft, timeoutMs: number, onBytes?: () => void): Promise<FetchResponse>
-  /** Sends OffsetForLeaderEpoch v4. */
-  epochEnds(
-    request: OffsetForLeaderEpochRequestDraft,
-    timeoutMs: number,
-  ): Promise<OffsetForLeaderEpochResponse>
   /** Sends durable offsets behind the fetch in flight. They arrive before the next fetch. */
   report(request: OttlaDurableOffsetsRequestDraft): void
   /** Fails the fetch in flight, so that another can be sent at once. */

@@ -1,10 +1,4 @@
-import type {
-  FetchRequestDraft,
-  FetchResponse,
-  OffsetForLeaderEpochRequestDraft,
-  OffsetForLeaderEpochResponse,
-  OttlaDurableOffsetsRequestDraft,
-} from '#protocol'
+import type { FetchRequestDraft, FetchResponse, OttlaDurableOffsetsRequestDraft } from '#protocol'
 import type { MovingPeer } from '../../peer/moving-peer.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 
@@ -24,13 +18,6 @@ export class PeerLeader implements LeaderEndpoint {
     onBytes?: () => void,
   ): Promise<FetchResponse> {
     return this.#peer.current.request('Fetch', FETCH_VERSION, request, timeoutMs, onBytes)
-  }
-
-  async epochEnds(
-    request: OffsetForLeaderEpochRequestDraft,
-    timeoutMs: number,
-  ): Promise<OffsetForLeaderEpochResponse> {
-    return this.#peer.current.request('OffsetForLeaderEpoch', 4, request, timeoutMs)
   }
 
   report(request: OttlaDurableOffsetsRequestDraft): void {

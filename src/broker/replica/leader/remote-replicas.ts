@@ -9,7 +9,6 @@ import {
 } from '../../metadata/partition-alteration.ts'
 import type { ChangeNotifier } from '../change-notifier.ts'
 import type { FollowerIdentity, Replication } from '../replication.ts'
-import { DRAIN_MS } from './drains.ts'
 import { type FollowerOffsets, FollowerState } from './follower-state.ts'
 import { lastKnownSuccessor } from './unopened-leader.ts'
 
@@ -28,7 +27,7 @@ export interface LeaderPartition {
   readonly isComparing: boolean
   readonly changes: ChangeNotifier
   inSyncChanged(): void
-  leaveAcksTo(successorId: number): void
+  handOver(successorId: number): void
 }
 
 interface ProposalDetails extends Pick<PartitionAlteration, 'lacking' | 'uncompared'> {
@@ -73,8 +72,6 @@ export class RemoteReplicas {
   #reported: PartitionImage | undefined
   /** The write of `UnreportedCommits` for which the high watermark waits. */
   #storing: Promise<void> | undefined
-  /** Until when a reassignment that removes this leader waits for the followers. */
-  #drainedMs: number | undefined
   #partitionEpoch: number
   /** True after an unclean election: this leader may lack committed records. */
   #isRecovering: boolean
@@ -84,6 +81,8 @@ export class RemoteReplicas {
    * write here from then on.
    */
   hasYielded = false
+  /** True once this leader knows its successor. It then changes neither the ISR nor the high watermark. */
+  isReplaced = false
   /**
    * The time before which no ISR change is proposed. After a refusal, its cause may take a moment
    * to reach this broker.
@@ -166,11 +165,13 @@ export class RemoteReplicas {
    * recently, so that none has been.
    */
   get isFollowed(): boolean {
+    return this.#followers.every((it) => !this.#isElectable(it) || this.isFollowedBy(it))
+  }
+
+  isFollowedBy(follower: FollowerState | undefined): boolean {
     const { clock, longestFetchPauseMs, wokeAtMs } = this.#replication
     const sinceMs = Math.max(clock.monotonicMs() - longestFetchPauseMs(), wokeAtMs())
-    return this.#followers.every(
-      (follower) => !this.#isElectable(follower) || follower.hasFollowedSince(sinceMs),
-    )
+    return follower?.hasFollowedSince(sinceMs) ?? false
   }
 
   #isElectable({ brokerId }: FollowerState): boolean {
@@ -198,9 +199,10 @@ export class RemoteReplicas {
   /** The end of the records for which acks=1 need not wait. */
   get acknowledgeableOffset(): number {
     const { durableOffset, highWatermark } = this.#partition
-    const { drains, unreported } = this.#replication
+    const { isDraining, unreported } = this.#replication
+    if (this.isReplaced) return durableOffset
     if (unreported.hasEnded && this.#image.lastKnownElr.length > 0) return highWatermark
-    return drains.includes(this.#partition) ? this.committedUpTo(durableOffset) : durableOffset
+    return isDraining() ? this.committedUpTo(durableOffset) : durableOffset
   }
 
   /** True if a replica that only `lastKnownElr` names lacks records, which acks=1 may have acknowledged. */
@@ -350,29 +352,18 @@ export class RemoteReplicas {
   }
 
   #reviewMembership(follower: FollowerState, nowMs: number): void {
-    if (this.#proposed !== undefined || nowMs < this.#silentUntilMs) return
+    if (this.#proposed !== undefined || this.isReplaced || nowMs < this.#silentUntilMs) return
     const isMember = this.#committed.includes(follower.brokerId)
     const mayLead = isMember || (this.isElrKnown && this.#isElectable(follower))
     if (mayLead && follower.durableOffset < this.#partition.highWatermark) this.#expel(follower)
     else if (!isMember && !this.#partition.isComparing && this.#mayJoin(follower)) {
-      if (this.#mayBeReplaced()) this.#propose([...this.#committed, follower.brokerId])
+      this.#propose([...this.#committed, follower.brokerId])
     }
-  }
-
-  /** A new member of the ISR may complete a reassignment, and this leader drains before it goes. */
-  #mayBeReplaced(): boolean {
-    const { brokerId, clock, drains } = this.#replication
-    if (!this.#image.removingReplicas.includes(brokerId)) return true
-    drains.add(this.#partition)
-    this.#drainedMs ??= clock.monotonicMs() + DRAIN_MS
-    if (!this.isDrained && clock.monotonicMs() < this.#drainedMs) return false
-    this.#drainedMs = undefined
-    return true
   }
 
   get #mayPropose(): boolean {
     const nowMs = this.#replication.clock.monotonicMs()
-    return this.#proposed === undefined && nowMs >= this.#silentUntilMs
+    return this.#proposed === undefined && !this.isReplaced && nowMs >= this.#silentUntilMs
   }
 
   /** Proposes that a follower with a longer log leads instead, if that is possible at the moment. */
@@ -496,7 +487,8 @@ export class RemoteReplicas {
     const { lacking, uncompared, onAccepted, isReport } = details
     const { brokerId, isrChanges, eligibleEpoch } = this.#replication
     const { topicId, index, leaderEpoch } = this.#partition
-    const isWanted = () => this.#proposed === inSync && this.#partition.leaderEpoch === leaderEpoch
+    const isWanted = () =>
+      this.#proposed === inSync && !this.isReplaced && this.#partition.leaderEpoch === leaderEpoch
     isrChanges.submit({
       alteration: {
         topicId,
@@ -542,8 +534,10 @@ export class RemoteReplicas {
     if (errorCode === ErrorCode.NEW_LEADER_ELECTED) {
       // The change was made, and has completed a reassignment, for instance. The metadata will
       // follow.
+      const isRemoved = this.#image.removingReplicas.includes(brokerId)
+      if (isRemoved && altered.leaderId !== brokerId)
+        this.#partition.handOver(altered.leaderId ?? -1)
       this.hasYielded = altered.leaderId !== brokerId
-      if (this.hasYielded) this.#partition.leaveAcksTo(altered.leaderId ?? -1)
       this.#partition.changes.changed()
       const fields = { leaderId: altered.leaderId }
       if (this.#partition.isComparing) return

@@ -80,7 +80,8 @@ export class AppendQueue {
       produce.responses.push({ name: topic.name, topicId: topic.topicId, partitionResponses })
       for (const data of topic.partitionData) {
         const { index, records } = data
-        const isBehind = mustQueue || queued.length > 0 || turn.isOver
+        const isEarly = produce.whenTakenOver(topic, index) !== undefined
+        const isBehind = mustQueue || isEarly || queued.length > 0 || turn.isOver
         const scheduled = isBehind ? undefined : budget.take(records?.length ?? 0)
         if (isBehind || scheduled !== undefined) {
           const kept = { index, records: records === null ? null : keepBatch(records) }
@@ -143,6 +144,10 @@ async function appendQueued(
   const { caller, broker } = produce.context
   let turn = earlier instanceof Turn ? earlier : await earlier
   if (queued.length === 0) await othersTurn(broker.clock)
+  for (const { topic, data } of queued) {
+    const takenOver = produce.whenTakenOver(topic, data.index)
+    if (takenOver !== undefined) await takenOver
+  }
   const refusals = checkWhole && (await checkWhole(produce, queued))
   if (refusals) {
     for (const [at, each] of refusals.entries()) queued[at]?.partitionResponses.push(each)

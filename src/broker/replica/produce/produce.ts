@@ -69,6 +69,15 @@ export class Produce {
     this.appends.arrivedMs = context.arrivedMs
   }
 
+  /** Returns a promise while this broker fetches the last records from the partition's old leader. */
+  whenTakenOver(topic: ProduceRequestTopicProduceData, index: number): Promise<void> | undefined {
+    const { replicas } = this.context.broker
+    if (!replicas.handovers.hasTakeovers) return undefined
+    const byId = this.context.apiVersion >= 13
+    const partition = replicas.find(byId ? topic.topicId : topic.name, byId, index)
+    return partition && replicas.handovers.whenTakenOver(partition)
+  }
+
   /** Returns the check that has been started for a queued batch, if any. */
   startCheck(
     topic: ProduceRequestTopicProduceData,
