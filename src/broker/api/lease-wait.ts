@@ -19,16 +19,6 @@ const WITHOUT_WAIT: ReadonlySet<ApiName> = new Set([
   'OttlaDurableOffsets',
 ])
 
-/** These wait while this broker takes over a partition. Produce and Fetch wait only for their own. */
-const OF_PARTITIONS: ReadonlySet<ApiName> = new Set([
-  'ListOffsets',
-  'OffsetForLeaderEpoch',
-  'DeleteRecords',
-  'DescribeProducers',
-  'WriteTxnMarkers',
-  'OttlaReadKey',
-])
-
 /**
  * The least time that these APIs wait for the lease, unless `broker.session.timeout.ms` is set,
  * because librdkafka reports their NOT_COORDINATOR to the application. A commit waits for Kafka's
@@ -48,13 +38,9 @@ export function waitingForLease(apis: ApiTable): ApiTable {
   return withRows(apis, (name, row) => {
     if (WITHOUT_WAIT.has(name) || row.forwarding !== undefined) return row
     const longMs = LONG_WAITS_MS[name] ?? 0
-    const isOfPartitions = OF_PARTITIONS.has(name)
     const admit: typeof row.admit = (broker, contextOf) => {
       const isLong = longMs > 0 && !broker.config.isSet('broker.session.timeout.ms')
-      const { replicas } = broker
-      const takenOver = isOfPartitions ? replicas.handovers.whenOneIsTakenOver() : undefined
-      const wait = takenOver ?? replicas.whenSureToLead(isLong ? longMs : 0)
-      return wait ?? row.admit?.(broker, contextOf)
+      return broker.replicas.whenSureToLead(isLong ? longMs : 0) ?? row.admit?.(broker, contextOf)
     }
     return { ...row, admit }
   })

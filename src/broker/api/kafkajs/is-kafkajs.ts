@@ -1,3 +1,5 @@
+import type { ProduceRequest } from '#protocol'
+import { hasHeader, producerEpochOf } from '../../../records/batch.ts'
 import type { RequestContext } from '../request-context.ts'
 
 /** Highest version of Metadata that kafkajs 2 knows. */
@@ -15,4 +17,13 @@ export function isKafkajs({ caller }: RequestContext): boolean {
 /** Reports whether a request comes from kafkajs 2, and another broker could carry it out. */
 export function isKafkajsInCluster(context: RequestContext): boolean {
   return isKafkajs(context) && context.broker.metadata.current.brokers.size > 1
+}
+
+/**
+ * Reports whether the batches of a request rule out kafkajs. Other clients with its versions, such as
+ * Sarama and kafka-python 2.0, send epoch -1 unless they are idempotent.
+ */
+export function isOfOtherProducer({ topicData }: ProduceRequest): boolean {
+  const first = topicData[0]?.partitionData[0]?.records
+  return first !== undefined && first !== null && hasHeader(first) && producerEpochOf(first, 0) < 0
 }

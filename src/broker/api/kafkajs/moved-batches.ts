@@ -15,7 +15,7 @@ import { keepBatch } from '../../replica/produce/batch-checks.ts'
 import { accessOf } from '../authorization/authorization.ts'
 import { departsFor } from '../departs-for.ts'
 import type { Caller, Handler, HandlerResult, RequestContext } from '../request-context.ts'
-import { isKafkajsInCluster } from './is-kafkajs.ts'
+import { isKafkajsInCluster, isOfOtherProducer } from './is-kafkajs.ts'
 
 /**
  * The highest Produce version that kafkajs 2 knows. The Java client 2.1 to 2.3 sends it, too, but
@@ -58,6 +58,8 @@ export function followingMoves(append: Handler<'Produce'>): Handler<'Produce'> {
     const isOfKafkajs = context.apiVersion === PRODUCE_OF_KAFKAJS && isKafkajsInCluster(context)
     if (!isOfKafkajs || request.acks === ACKS_NONE) return append(context, request)
     context.caller.endsBetweenRequests = departsFor(context, 'kafkajs is served to its pause')
+    // With several requests in flight, later batches would overtake those that are passed on.
+    if (isOfOtherProducer(request)) return append(context, request)
     if (!departsFor(context, 'kafkajs follows moves')) return append(context, request)
     const previous = allResponded.get(context.caller)
     const kept = request.topicData.map(({ partitionData }) =>

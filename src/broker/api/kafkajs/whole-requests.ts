@@ -1,12 +1,6 @@
 import { ErrorCode, type ProduceRequest } from '#protocol'
 import { TimeBudget } from '../../../env/time-budget.ts'
-import {
-  hasHeader,
-  NO_PRODUCER_ID,
-  producerEpochOf,
-  producerIdOf,
-  recordCountOf,
-} from '../../../records/batch.ts'
+import { hasHeader, NO_PRODUCER_ID, producerIdOf, recordCountOf } from '../../../records/batch.ts'
 import { ACKS_NONE } from '../../replica/partition.ts'
 import type { QueuedBatch } from '../../replica/produce/append-queue.ts'
 import type { AppendRequest, PartitionAppend } from '../../replica/produce/append-request.ts'
@@ -15,6 +9,7 @@ import { CheckedBatch } from '../../replica/produce/checked-batch.ts'
 import type { Produce, ProduceContext } from '../../replica/produce/produce.ts'
 import { hasProducerChecks } from '../../replica/produce/producer-checks.ts'
 import type { RequestContext } from '../request-context.ts'
+import { isOfOtherProducer } from './is-kafkajs.ts'
 
 // When one partition refuses its batch, kafkajs 2.2 takes the whole request for unsent. Its retries
 // would store the other batches again and again. An idempotent producer that does not retry reuses
@@ -29,17 +24,16 @@ const MAX_RECORDS_AT_ONCE = 100_000
 /** Reports whether all batches must pass the checks of their topics before any is appended. */
 export function isCheckedAsWhole(
   { apiVersion, caller, broker }: RequestContext,
-  { acks, topicData }: ProduceRequest,
+  request: ProduceRequest,
 ): boolean {
+  const { acks, topicData } = request
   if (apiVersion !== PRODUCE_OF_KAFKAJS || acks === ACKS_NONE) return false
   // kafkajs asks only its first broker for API versions, and then asks that one for metadata.
   const { apiVersionsVersion, metadataVersion } = caller
   const hasAskedNothing = apiVersionsVersion === undefined && metadataVersion === undefined
   if (!hasAskedNothing && metadataVersion !== METADATA_OF_KAFKAJS) return false
   if (topicData.length === 1 && topicData[0]?.partitionData.length === 1) return false
-  // Other clients with these versions, such as Sarama, send epoch -1 unless they are idempotent.
-  const first = topicData[0]?.partitionData[0]?.records
-  if (first && hasHeader(first) && producerEpochOf(first, 0) < 0) return false
+  if (isOfOtherProducer(request)) return false
   return topicData.some(({ name, partitionData }) =>
     partitionData.some(({ index }) => {
       const partition = broker.replicas.find(name, false, index)

@@ -58,8 +58,12 @@ async function formerLeader(refusal: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWE
       })),
     })),
   )
-  const records = buildBatch({ records: [{ key: null, value: null }], timestampMs: 1 })
-  const connect = (state: Partial<Caller>) => {
+  const connect = (state: Partial<Caller>, producerEpoch = 0) => {
+    const records = buildBatch({
+      records: [{ key: null, value: null }],
+      timestampMs: 1,
+      producerEpoch,
+    })
     const { broker, caller, ...call } = callOn(node, KAFKAJS)
     const partitionLeaders = { deliver } as BrokerContext['partitionLeaders']
     const sent = {
@@ -76,7 +80,7 @@ async function formerLeader(refusal: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWE
   return { connect, passedOn, stored, clock: node.clock }
 }
 
-it('passes on batches of kafkajs, but not of the Java client 2.3', async () => {
+it('passes on batches of kafkajs, but not of the Java client 2.3 or kafka-python 2.0', async () => {
   const { connect, passedOn, stored } = await formerLeader()
   stored.release()
   expect(await connect({})('later broker', 0)).toBe(ErrorCode.NONE)
@@ -86,6 +90,7 @@ it('passes on batches of kafkajs, but not of the Java client 2.3', async () => {
   expect(await connect({ apiVersionsVersion: 2 })('java', 0)).toBe(refused)
   const java = connect({ apiVersionsVersion: 2, metadataVersion: 8 })
   expect(await java('java', 0)).toBe(refused)
+  expect(await connect({}, -1)('kafka-python', 0)).toBe(refused)
   expect(passedOn).toEqual(['later broker', 'first broker'])
 })
 

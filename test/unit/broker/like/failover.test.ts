@@ -31,7 +31,11 @@ async function refusedOnce(like: Settings) {
   Object.assign(broker.partitionLeaders, { deliver: async () => stored })
   const refused = { ...stored, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
   const refuse = () => ({ responses: [{ name: 'a', partitionResponses: [refused] }] })
-  const records = buildBatch({ records: [{ key: null, value: null }], timestampMs: 1 })
+  const records = buildBatch({
+    records: [{ key: null, value: null }],
+    timestampMs: 1,
+    producerEpoch: 0,
+  })
   const { responses } = await client('Produce', followingMoves(refuse))(
     { broker, caller: callers[0]!, apiVersion: 7, clientId: 'kafkajs' },
     {
