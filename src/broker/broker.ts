@@ -542,7 +542,7 @@ async function stopParts(
   const leftInOrder = handsOver
     ? await lifecycle?.shutDown(STOP_DEADLINE_MS, replicas.endUnreportedCommits())
     : undefined
-  if (handsOver) await replicas.handovers.whenOver()
+  if (handsOver) await replicas.whenHandedOver()
   lifecycle?.stop()
   parts.diskWatch.stop()
   if (leftInOrder === false) context.logger.warn({}, 'stopping before leadership was handed over')

@@ -22,7 +22,7 @@ const CHANGES: Record<string, (run: Machines) => Promise<void>> = {
 }
 
 /** The records take a while to reach node 2, so that it always lacks some. */
-async function busyCluster(change: string, seed = 1, delayMs = 100) {
+async function busyCluster(change: string, seed = 1, delayMs = 100, acks: 1 | -1 = 1) {
   const seconds = change.includes('balancing') ? '1' : '300'
   const settings = { 'leader.imbalance.check.interval.seconds': seconds }
   const run = await threeNodes({ seed, voters: 1, replicas: [1, 2], minInSync: 1, settings })
@@ -35,7 +35,7 @@ async function busyCluster(change: string, seed = 1, delayMs = 100) {
     for (let count = 0; !isOver; count++) {
       const value = `v${count}x`
       const [startMs, isAtOld] = [run.world.nowMs, run.node(1).replicaOf(ORDERS)?.isLeader]
-      const response = await client.produce(ORDERS, 1, batchOf(value)).catch(() => undefined)
+      const response = await client.produce(ORDERS, acks, batchOf(value)).catch(() => undefined)
       if (isAtOld) waitsMs.push(run.world.nowMs - startMs)
       if (response?.errorCode === ErrorCode.NONE) acknowledged.push(value)
       else if (response !== undefined) refused.set(value, response.errorCode)
@@ -77,7 +77,7 @@ it.each(Object.entries(CHANGES))(
   '%s refuses no batch that the successor keeps',
   async (name, change) => {
     for (const seed of [1, 2, 3, 4, 5, 6]) {
-      const { run, refused, lost } = await busyCluster(name, seed, 1)
+      const { run, refused, lost } = await busyCluster(name, seed, 1, seed % 2 === 0 ? 1 : -1)
       await change(run)
       await lost()
       const values = await run.read()
@@ -150,6 +150,7 @@ it('a successor holds the clients of a partition while it fetches, and no others
   ]
   const free = clientAt(run, 2).produce(other, 1, batchOf('d'))
   expect((await run.finish(free)).errorCode).toBe(ErrorCode.NONE)
+  expect((await run.finish(clientAt(run, 2).listOffset(other, -1))).offset).toBe(1)
   await run.pass(200)
   expect(leads(run, 2)).toBe(false)
   run.internet.unblock()
@@ -191,11 +192,16 @@ it('a successor that stops first fetches what it owes', async () => {
 })
 
 it('a failover waits for no handover', async () => {
-  const { run } = await aheadOf([])
+  const { run } = await aheadOf([2, 3])
   run.isolate(1)
   await run.until(() => leaderOf(run) !== 1)
   await run.pass(50)
   expect(leads(run, 2)).toBe(true)
+  run.internet.unblock()
+  await run.until(
+    () => run.node(1).image?.topicsByName.get(ORDERS.topic)?.partitions[0]?.leaderId === 2,
+  )
+  expect(leads(run, 1)).toBe(false)
 })
 
 it('an idle partition changes its leader at once', async () => {
@@ -206,15 +212,35 @@ it('an idle partition changes its leader at once', async () => {
   expect(leads(run, 2)).toBe(true)
 })
 
-it('a leader whose successor has left acknowledges nothing more', async () => {
-  const run = await threeNodes({ voters: 1, replicas: [1, 2], minInSync: 1 })
-  await run.write('a')
-  run.isolate(1)
-  await run.until(() => leads(run, 2))
-  const response = clientAt(run, 1).produce(ORDERS, 1, batchOf('b'))
-  await run.pass(10)
-  run.internet.unblock()
-  expect((await run.finish(response)).errorCode).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+it('a leader whose successor has long been silent refuses the batches that wait', async () => {
+  const { run } = await aheadOf([2], [1, 2])
+  await run.pass(2_000)
+  const { log } = run.node(1).replicaOf(ORDERS)!
+  const stopped = run.node(1).stop()
+  const response = await run.finish(run.client.produce(ORDERS, 1, batchOf('c')))
+  expect([response.errorCode, log.logEndOffset]).toEqual([ErrorCode.NOT_LEADER_OR_FOLLOWER, 3])
+  await run.finish(stopped)
+})
+
+it('a stop without a controller loses no record with acks=1', async () => {
+  const { run, lost } = await busyCluster('a clean stop')
+  run.cutPower(0)
+  await run.stop(1)
+  await run.start(0)
+  await run.until(() => leaderOf(run) === 2)
+  expect(await lost()).toEqual([])
+})
+
+it('the controller stops at once if the other voters go during its shutdown', async () => {
+  for (let seed = 1; seed <= 12; seed++) {
+    const run = await threeNodes({ seed, voters: 3, replicas: [1, 2, 0] })
+    const [last, ...others] = [...run.nodes].sort((a, b) => +b.isController - +a.isController)
+    const stopped = last!.stop()
+    await run.pass(5 * seed)
+    const startMs = run.world.nowMs
+    await run.finish(Promise.all([stopped, ...others.map((node) => node.stop())]))
+    expect(run.world.nowMs - startMs).toBeLessThan(1_000)
+  }
 })
 
 it.each([1, 2, 3, 4, 5, 6])('all nodes stop at once, and lose no record: seed %i', async (seed) => {

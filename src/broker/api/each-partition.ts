@@ -86,3 +86,22 @@ function codeOf(context: RequestContext, error: unknown): ErrorCode {
   )
   return ErrorCode.UNKNOWN_SERVER_ERROR
 }
+
+/**
+ * Returns a promise while this broker fetches the last records of some of these partitions from their
+ * old leader. The metadata names it already, and some calls of clients fail at a refusal.
+ */
+export function whenTakenOver<Partition>(
+  { broker: { replicas } }: RequestContext,
+  topics: readonly { readonly name: string; readonly partitions: readonly Partition[] }[],
+  indexOf: (partition: Partition) => number,
+): Promise<unknown> | undefined {
+  if (!replicas.handovers.hasTakeovers) return undefined
+  const waits = topics.flatMap(({ name, partitions }) =>
+    partitions.flatMap((each) => {
+      const partition = replicas.find(name, false, indexOf(each))
+      return (partition && replicas.handovers.whenTakenOver(partition)) ?? []
+    }),
+  )
+  return Promise.all(waits)
+}

@@ -181,8 +181,11 @@ export class BrokerLifecycle {
     this.#wantShutDown = true
     this.#hasReportedCommits = hasReportedCommits
     this.#beatSoon(0)
-    const finished = this.#until(() => this.#mayStop || this.#isStranded || this.#isLast())
-    await within(clock, timeoutMs, finished, () => undefined)
+    const isOver = () => this.#mayStop || this.#isStranded || this.#isLast() || this.#stopped
+    const [finished, endMs] = [this.#until(isOver), clock.monotonicMs() + timeoutMs]
+    // A heartbeat hangs if the other voters have stopped meanwhile, so the metadata is watched too.
+    while (!isOver() && clock.monotonicMs() < endMs)
+      await within(clock, EAGER_HEARTBEAT_MS, finished, () => undefined)
     // Without its report, the other replicas cannot lead if this broker stays down or loses its disks.
     if (hasReportedCommits && this.#isLast() && metadata.current.brokers.size > 1) {
       const told = this.#until(() => this.#hasAskedToStop)

@@ -3,9 +3,9 @@ import type { BrokerImage, PartitionImage } from '../metadata/image.ts'
 import type { Partition } from './partition.ts'
 
 /** How long a replica keeps its role after the metadata has named another leader. */
-const HANDOVER_MS = 1_500
-/** How long the old leader goes on waiting for other followers once its successor has all. */
-const OTHERS_MS = 250
+const HANDOVER_MS = 2_000
+/** How long the old leader waits for the rest, once its successor has the records with acks=1. */
+const REST_MS = 250
 const LOOK_MS = 2
 
 export interface HandoversOptions {
@@ -28,7 +28,7 @@ interface Handover {
 
 /**
  * Delays the new roles when a leader that still runs is replaced. That leader refuses clients at
- * once, and serves its followers until they have all that it has acknowledged with acks=1. They
+ * once, and serves its followers until they have its log and its producers their answers. They
  * fetch from it until it refuses them. To all other rules, these replicas merely learn late.
  */
 export class Handovers {
@@ -66,12 +66,6 @@ export class Handovers {
     return this.#takeovers.has(partition) ? this.#whenEnded(partition) : undefined
   }
 
-  /** Like `whenTakenOver`, for one of all such partitions. */
-  whenOneIsTakenOver(): Promise<void> | undefined {
-    for (const partition of this.#takeovers) return this.#whenEnded(partition)
-    return undefined
-  }
-
   /** Resolves when the handovers that have begun by now are over. */
   async whenOver(): Promise<void> {
     for (const partition of [...this.#open.keys()]) await this.#whenEnded(partition)
@@ -96,12 +90,17 @@ export class Handovers {
   }
 
   /** Producers cannot write to internal and mirrored topics, so those have nothing to wait for. */
-  #isPlanned(partition: Partition, { leaderId, inSyncReplicas }: PartitionImage): boolean {
-    if (leaderId === partition.leaderId || partition.internal) return false
+  #isPlanned(partition: Partition, image: PartitionImage): boolean {
+    const { brokerId, registered } = this.#options
+    if (image.leaderId === partition.leaderId || partition.internal) return false
     if (partition.mirrored?.()?.state === 'copying' || !this.#mayGoOn(partition)) return false
-    if (partition.isLeader)
-      return leaderId !== -1 && partition.hasFollowers && !partition.isComparing
-    return partition.isElectable || inSyncReplicas.includes(this.#options.brokerId)
+    const isInSync = image.inSyncReplicas.includes(brokerId)
+    if (!partition.isLeader) return isInSync || partition.isElectable
+    if (image.leaderId === -1 || !partition.hasFollowers || partition.isComparing) return false
+    // After a failover it is out of the ISR, and may be in service again by the time it learns that.
+    const isLeaving =
+      !image.replicas.includes(brokerId) || registered(brokerId)?.inControlledShutdown
+    return isInSync || isLeaving === true
   }
 
   /** A broker that stops is fenced too, but waits for its followers before it exits. */
@@ -114,12 +113,19 @@ export class Handovers {
   #isComplete(partition: Partition, handover: Handover): boolean {
     const { clock, brokerId, isServed } = this.#options
     if (!partition.isLeader) return !isServed(partition)
+    const { log, leaderState, truncation, highWatermark } = partition
+    const endOffset = log.appends.isStalled ? partition.durableOffset : log.logEndOffset
+    const endAt = (id: number) =>
+      Math.max(highWatermark, leaderState.remote?.find(id)?.fetchOffset ?? -1)
     const { leaderId, inSyncReplicas } = handover.image
-    if (partition.hasOpenAcks || !hasFetchedAll(partition, leaderId)) return false
-    partition.truncation.noteHandedOver()
+    if (endAt(leaderId) < Math.min(leaderState.takenEnd, endOffset)) return false
+    if (truncation.hasAcknowledgedAfter(endAt(leaderId))) return false
+    truncation.noteHandedOver()
+    handover.untilMs = Math.min(handover.untilMs, clock.monotonicMs() + REST_MS)
+    // A producer would send a refused batch again, and the successor would store it twice.
+    if (partition.hasOpenAcks) return false
     // The successor may be replaced at once, as when all brokers stop together.
-    handover.untilMs = Math.min(handover.untilMs, clock.monotonicMs() + OTHERS_MS)
-    return inSyncReplicas.every((id) => id === brokerId || hasFetchedAll(partition, id))
+    return inSyncReplicas.every((id) => id === brokerId || endAt(id) >= endOffset)
   }
 
   #look(): void {
@@ -137,10 +143,4 @@ export class Handovers {
     }
     this.#timer = this.#open.size > 0 ? clock.after(LOOK_MS, () => this.#look()) : undefined
   }
-}
-
-/** Reports whether the follower has fetched all that its leader has acknowledged. */
-function hasFetchedAll(partition: Partition, brokerId: number): boolean {
-  const fetchOffset = partition.leaderState.remote?.find(brokerId)?.fetchOffset ?? -1
-  return !partition.truncation.hasAcknowledgedAfter(Math.max(partition.highWatermark, fetchOffset))
 }

@@ -220,9 +220,8 @@ export class Partition {
     if (remote === undefined || remote.isReplaced) return
     remote.isReplaced = remote.hasYielded = true
     // A successor that no longer fetches would lack the batches that are not answered yet.
-    const keepsAcks = isSureToLead && remote.isFollowedBy(remote.find(successorId))
-    if (keepsAcks) this.#answerLeaderAcks()
-    this.giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER, keepsAcks)
+    if (isSureToLead && remote.isFollowedBy(remote.find(successorId))) this.#progressed()
+    else this.giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   get hasOpenAcks(): boolean {
@@ -542,7 +541,7 @@ export class Partition {
     let offset = this.durableOffset
     const { remote } = this.leaderState
     if (remote !== undefined) {
-      if (!remote.isElrKnown || remote.isReplaced || this.isComparing) return
+      if (!remote.isElrKnown || this.isComparing) return
       offset = remote.committedUpTo(offset)
       if (!this.hasEnoughInSync) {
         if (this.#replication.rules.awaitsIsr && !this.internal) return
@@ -584,8 +583,8 @@ export class Partition {
   }
 
   /** Fails all that waits for this replica. */
-  giveUp(errorCode: ErrorCode, keepsLeaderAcks = false): void {
-    if (!keepsLeaderAcks) this.#awaitingLeader.settleAll(errorCode)
+  giveUp(errorCode: ErrorCode): void {
+    this.#awaitingLeader.settleAll(errorCode)
     this.#awaitingCommit.settleAll(errorCode)
     this.leaderState.awaitingDeletion.settleAll(errorCode)
     this.wakeReaders()

@@ -12,7 +12,7 @@ import { readReplicaFor, selectsReplicas } from './fetch/read-replica.ts'
 import type { FollowerLag } from './follower/follower-fetchers.ts'
 import type { Handovers } from './handovers.ts'
 import { HostedTopics, type ReplicaManagerOptions } from './hosted-topics.ts'
-import { whenDrained } from './leader/drain.ts'
+import { whenDrained, whenReported } from './leader/drain.ts'
 import type { Partition } from './partition.ts'
 import type { ProducerChecks } from './produce/producer-checks.ts'
 import { RetryOrder } from './produce/retry-order.ts'
@@ -84,6 +84,7 @@ export class ReplicaManager {
   /** The last result of `#isUnsureToLead`, kept so that not every request checks all partitions. */
   #lastCheck: { readonly renewed: Promise<void>; readonly isUnsure: boolean } | undefined
   #isHandingOver = false
+  #drained: Promise<void> | undefined
 
   constructor(options: ReplicaManagerOptions) {
     const { clock, config, brokerId } = options
@@ -153,13 +154,23 @@ export class ReplicaManager {
     for (const partition of this.partitions()) partition.wakeReaders()
   }
 
-  /** Also reports the records that a leader has taken alone, so that only their partition waits for it. */
-  async drain(mayHaveController: () => Promise<boolean>): Promise<void> {
+  /**
+   * Answers acks=1 only when the ISR has the batch from now on, since no handover follows without a
+   * controller. Reports the records that a leader has taken alone, so that only their partition waits.
+   */
+  drain(mayHaveController: () => Promise<boolean>): Promise<void> {
+    const { clock } = this.#options
     this.#topics.isDraining = true
-    await this.handovers.whenOver()
     for (const { leaderState } of this.partitions())
       if (leaderState.remote?.isAheadOfLastKnown) void leaderState.remote.countAsCommit()
-    await whenDrained(this.#options.clock, this.partitions(), mayHaveController)
+    this.#drained = whenDrained(clock, this.partitions())
+    return whenReported(clock, this.partitions(), mayHaveController)
+  }
+
+  /** Resolves when this broker and the others have fetched from each other what they must. */
+  async whenHandedOver(): Promise<void> {
+    await this.#drained
+    await this.handovers.whenOver()
   }
 
   get handovers(): Handovers {

@@ -4,7 +4,7 @@ import {
   KafkaError,
 } from '#protocol'
 import { refusalOfMirror } from '../../replica/produce/mirror-refusal.ts'
-import { eachPartition } from '../each-partition.ts'
+import { eachPartition, whenTakenOver } from '../each-partition.ts'
 import { requireNoFault } from '../partition-faults.ts'
 import type { Handler } from '../request-context.ts'
 
@@ -16,6 +16,8 @@ import type { Handler } from '../request-context.ts'
 export const deleteRecords: Handler<'DeleteRecords'> = async (context, request) => {
   const { replicas, clock } = context.broker
   const untilMs = clock.monotonicMs() + request.timeoutMs
+  const takenOver = whenTakenOver(context, request.topics, (it) => it.partitionIndex)
+  if (takenOver !== undefined) await takenOver
   const deleted = await eachPartition(
     context,
     request.topics,

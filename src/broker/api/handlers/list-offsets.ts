@@ -22,7 +22,7 @@ import {
 } from '../../replica/fetch/offset-lookup.ts'
 import type { Partition } from '../../replica/partition.ts'
 import { clientHostOf } from '../client-host.ts'
-import { eachAtOnce, eachPartition } from '../each-partition.ts'
+import { eachAtOnce, eachPartition, whenTakenOver } from '../each-partition.ts'
 import { requireNoFault } from '../partition-faults.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { onResponse } from '../responses.ts'
@@ -45,6 +45,8 @@ export const listOffsets: Handler<'ListOffsets'> = async (context, request) => {
   const failed = (wanted: ListOffsetsRequestPartition, errorCode: ErrorCode) =>
     withoutOffset(wanted, inVersion(errorCode, context.apiVersion))
   const remote: RemoteQuery[] = []
+  const takenOver = whenTakenOver(context, request.topics, (it) => it.partitionIndex)
+  if (takenOver !== undefined) await takenOver
   const topics = await eachPartition(
     context,
     request.topics,

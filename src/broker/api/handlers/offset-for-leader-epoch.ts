@@ -2,7 +2,7 @@ import {
   type OffsetForLeaderEpochResponseEpochEndOffsetDraft as EpochEnd,
   ErrorCode,
 } from '#protocol'
-import { eachPartition } from '../each-partition.ts'
+import { eachPartition, whenTakenOver } from '../each-partition.ts'
 import { requireNoFault } from '../partition-faults.ts'
 import type { Handler } from '../request-context.ts'
 
@@ -11,9 +11,12 @@ import type { Handler } from '../request-context.ts'
 // epoch newer than any known returns -1, -1 and no error.
 // v2: current leader epoch. v3: replica id, not used here. v4: flexible (KIP-482).
 export const offsetForLeaderEpoch: Handler<'OffsetForLeaderEpoch'> = async (context, request) => {
+  const wanted = request.topics.map(({ topic, partitions }) => ({ name: topic, partitions }))
+  const takenOver = whenTakenOver(context, wanted, (it) => it.partition)
+  if (takenOver !== undefined) await takenOver
   const topics = await eachPartition(
     context,
-    request.topics.map(({ topic, partitions }) => ({ name: topic, partitions })),
+    wanted,
     (topic, { partition, currentLeaderEpoch, leaderEpoch }): EpochEnd => {
       requireNoFault(context, topic, partition)
       const replica = context.broker.replicas.leaderOf(topic, partition, currentLeaderEpoch)

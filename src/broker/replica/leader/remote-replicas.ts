@@ -81,7 +81,7 @@ export class RemoteReplicas {
    * write here from then on.
    */
   hasYielded = false
-  /** True once this leader knows its successor. It then changes neither the ISR nor the high watermark. */
+  /** True once this leader knows its successor. It then proposes nothing, and reports nothing. */
   isReplaced = false
   /**
    * The time before which no ISR change is proposed. After a refusal, its cause may take a moment
@@ -235,7 +235,7 @@ export class RemoteReplicas {
     const { topicId, index, leaderEpochStartOffset } = this.#partition
     if (this.#image.lastKnownElr.length === 0 || offset <= leaderEpochStartOffset) return true
     const { unreported } = this.#replication
-    if (unreported.hasEnded) return false
+    if (unreported.hasEnded || this.isReplaced) return false
     const storing = unreported.add(topicId, index)
     if (storing !== undefined && storing !== this.#storing) {
       this.#storing = storing
