@@ -231,16 +231,33 @@ it('a stop without a controller loses no record with acks=1', async () => {
   expect(await lost()).toEqual([])
 })
 
-it('the controller stops at once if the other voters go during its shutdown', async () => {
-  for (let seed = 1; seed <= 12; seed++) {
-    const run = await threeNodes({ seed, voters: 3, replicas: [1, 2, 0] })
-    const [last, ...others] = [...run.nodes].sort((a, b) => +b.isController - +a.isController)
-    const stopped = last!.stop()
-    await run.pass(5 * seed)
-    const startMs = run.world.nowMs
-    await run.finish(Promise.all([stopped, ...others.map((node) => node.stop())]))
-    expect(run.world.nowMs - startMs).toBeLessThan(1_000)
-  }
+it('a stop without a controller waits for a follower that is behind', async () => {
+  const { run } = await aheadOf([2], [1, 2])
+  await run.writeToLeaderOnly('c')
+  run.cutPower(0)
+  const stopped = run.node(1).stop()
+  await run.pass(500)
+  run.internet.unblock()
+  await run.finish(stopped)
+  await run.start(0)
+  expect(await run.read()).toBe('abc')
+})
+
+it('acks=all that waits for a removed follower is still answered', async () => {
+  const { run } = await aheadOf([3])
+  const response = clientAt(run, 1).produce(ORDERS, -1, batchOf('c'))
+  await run.pass(20)
+  await run.finish(run.client.reassign(ORDERS, [2]))
+  await run.pass(100)
+  run.internet.unblock()
+  expect([(await run.finish(response)).errorCode, await run.read()]).toEqual([0, 'abc'])
+})
+
+it('a leader that its followers cannot reach waits for no handover', async () => {
+  const { run } = await aheadOf([2, 3])
+  await run.until(() => leaderOf(run) !== 1)
+  await run.pass(50)
+  expect(leads(run, 1)).toBe(false)
 })
 
 it.each([1, 2, 3, 4, 5, 6])('all nodes stop at once, and lose no record: seed %i', async (seed) => {

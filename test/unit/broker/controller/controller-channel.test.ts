@@ -43,6 +43,7 @@ function remoteBroker(node: Node) {
     leader: LEADER as ControllerEndpoint | undefined,
     unreachable: false,
     hasMajority: true,
+    hangs: false,
     /** Messages of this kind are carried out, but their response is lost. */
     unanswered: '',
     isForbidden: false,
@@ -71,6 +72,7 @@ function remoteBroker(node: Node) {
       to: (endpoint) => ({
         endpoint,
         control: async (body): Promise<ControlResponse> => {
+          if (world.hangs) return new Promise(() => undefined)
           if (world.unreachable) throw new NetworkError('ECONNREFUSED', 'nobody there')
           const response = await respond(body)
           if (world.unanswered in body) throw new NetworkError('ETIMEDOUT', 'no answer')
@@ -468,6 +470,26 @@ describe('BrokerLifecycle', () => {
     await stop
     expect(consent).toBe(false)
     expect(world.clock.timerCount).toBe(0)
+  })
+
+  it('shuts down once it is the last broker, although its heartbeat hangs', async () => {
+    const { node, lifecycle, world } = await inService()
+    world.hangs = true
+    let consent: boolean | undefined
+    const stop = lifecycle.shutDown(600_000).then((given) => {
+      consent = given
+    })
+    const startMs = world.clock.monotonicMs()
+    await node.controller.brokers.heartbeat({
+      brokerId: 1,
+      brokerEpoch: node.store.current.brokers.get(1)?.brokerEpoch ?? -1,
+      metadataOffset: node.store.current.offset,
+      wantFence: true,
+      wantShutDown: false,
+    })
+    await passing(world.clock, () => consent !== undefined)
+    await stop
+    expect([consent, world.clock.monotonicMs() - startMs < 5_000]).toEqual([true, true])
   })
 
   it('fails when another process has registered with its id', async () => {
