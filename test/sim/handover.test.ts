@@ -243,6 +243,22 @@ it('a stop without a controller waits for a follower that is behind', async () =
   expect(await run.read()).toBe('abc')
 })
 
+it('a slow successor fetches acks=all too, so that the old leader truncates nothing', async () => {
+  const { run, elect } = await aheadOf([], [1, 2])
+  await run.pass(100)
+  run.internet.block(run.node(1).name, run.node(2).name)
+  const responses = []
+  for (const value of 'cd') {
+    responses.push(clientAt(run, 1).produce(ORDERS, -1, batchOf(value)))
+    await run.pass(20)
+  }
+  await elect()
+  await run.pass(1_000)
+  run.internet.unblock()
+  const codes = (await run.finish(Promise.all(responses))).map(({ errorCode }) => errorCode)
+  expect([codes, await run.read()]).toEqual([[0, 0], 'abcd'])
+})
+
 it('acks=all that waits for a removed follower is still answered', async () => {
   const { run } = await aheadOf([3])
   const response = clientAt(run, 1).produce(ORDERS, -1, batchOf('c'))

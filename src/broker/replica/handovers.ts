@@ -4,7 +4,7 @@ import type { Partition } from './partition.ts'
 
 /** How long a replica keeps its role after the metadata has named another leader. */
 const HANDOVER_MS = 2_000
-/** How long the old leader waits for the rest, once its successor has the records with acks=1. */
+/** How long the old leader waits for the rest, once its successor has the whole log. */
 const REST_MS = 250
 const LOOK_MS = 2
 
@@ -118,8 +118,8 @@ export class Handovers {
     const endAt = (id: number) =>
       Math.max(highWatermark, leaderState.remote?.find(id)?.fetchOffset ?? -1)
     const { leaderId, inSyncReplicas } = handover.image
-    if (endAt(leaderId) < Math.min(leaderState.takenEnd, endOffset)) return false
-    if (truncation.hasAcknowledgedAfter(endAt(leaderId))) return false
+    // Without acks=1 no record is at stake, but truncating thousands of logs takes far longer.
+    if (endAt(leaderId) < endOffset) return false
     truncation.noteHandedOver()
     handover.untilMs = Math.min(handover.untilMs, clock.monotonicMs() + REST_MS)
     // A producer would send a refused batch again, and the successor would store it twice.

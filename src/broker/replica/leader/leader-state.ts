@@ -51,7 +51,7 @@ export class LeaderState implements Deletions {
   #comparison: LogComparison | undefined
   #isTrimming = false
   /** The end of the last batch with acks=1 in this epoch. */
-  takenEnd = 0
+  #takenEnd = 0
   /** The DeleteRecords requests that are being carried out. */
   #requestedDeletions = 0
   /** The partition's metadata, while this replica leads. */
@@ -86,7 +86,7 @@ export class LeaderState implements Deletions {
   end(): void {
     this.#image = undefined
     this.remote = undefined
-    this.takenEnd = 0
+    this.#takenEnd = 0
     this.#comparison?.end()
     this.#comparison = undefined
   }
@@ -115,8 +115,8 @@ export class LeaderState implements Deletions {
   /** Returns the offset up to which acks=1 is answered now. A new batch passes its `endOffset`. */
   acknowledge(endOffset = 0): number {
     const offset = this.remote?.acknowledgeableOffset ?? this.#partition.durableOffset
-    this.takenEnd = Math.max(this.takenEnd, endOffset)
-    this.#partition.truncation.noteAcknowledged(Math.min(offset, this.takenEnd))
+    this.#takenEnd = Math.max(this.#takenEnd, endOffset)
+    this.#partition.truncation.noteAcknowledged(Math.min(offset, this.#takenEnd))
     return offset
   }
 
