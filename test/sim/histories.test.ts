@@ -244,7 +244,10 @@ it.each([
   const restart = async (restores) => {
     for (const id of [2, 1, 0]) await run.stop(id)
     for (const restore of restores) restore()
-    await run.start(...ALL)
+    // Whichever whole copy is in service first leads, and node 2 must be a follower.
+    await run.start(0, 1)
+    await run.until(() => [0, 1].some((id) => run.node(id).replicaOf(ORDERS)?.isLeader))
+    await run.start(2)
     await run.whole()
   }
   await run.write('a')
