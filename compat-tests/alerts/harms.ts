@@ -111,8 +111,14 @@ class Watch {
   async followRemedy(kind: NoticeKind, choice?: string, before?: () => unknown): Promise<void> {
     const scene = this.#scene
     const paragraph = new RegExp(String.raw`^\w+ \(${kind}\): .*\n  (remedy|choices) +(.*)`, 'm')
-    const [, label, line] = paragraph.exec(await this.describe()) ?? []
-    deepEqual(label, choice ? 'choices' : 'remedy')
+    let line: string | undefined
+    const readLabel = async () => {
+      const match = paragraph.exec(await this.describe())
+      line = match?.[2]
+      return match?.[1]
+    }
+    // Work that has failed has no notice while it starts its next try.
+    await becomes(readLabel, choice ? 'choices' : 'remedy')
     await before?.()
     const names = `NAME=${scene.name} SOURCE=${scene.source} SINK=${scene.sink}`
     const command = choice ? `${names}; ${choice}` : `${line}\n${line}`
