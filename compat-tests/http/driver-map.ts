@@ -24,7 +24,9 @@ function copyExample(): string {
 
 export async function checkDriverMap(browser: Browser): Promise<void> {
   const project = copyExample()
-  const example = new Command(process.execPath, [join(project, 'start.js')])
+  // kafkajs causes this warning on Node 24, with any broker.
+  const quiet = '--disable-warning=TimeoutNegativeWarning'
+  const example = new Command(process.execPath, [quiet, join(project, 'start.js')])
   const page = await browser.newPage()
   const problems: string[] = []
   page.on('pageerror', ({ message }) => problems.push(message))
