@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
+import { listenersOf, usesTls } from '../../config/listeners.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
 import { NodesHere } from '../../embed/cluster/nodes-here.ts'
 import type { RunningNode } from '../../embed/cluster/running-node.ts'
@@ -172,6 +173,8 @@ export class CommandNodes {
       for (const node of here.nodes) {
         node.onBroker(({ failed }) => failed.then((error) => this.#host.failed(node, error)))
       }
+      // TLS delivers a request in pieces, which are gathered in a buffer that is not pooled.
+      if (listenersOf(this.#config).some((it) => usesTls(it.securityProtocol))) await makeHeapRoom()
       const topics = plans.find((plan) => plan.topics.length > 0)?.topics ?? []
       await this.#admin?.serve(here, topics, this.#init, this.#host.firstClientOfAdded)
     } catch (error) {
@@ -239,6 +242,11 @@ async function markingImage(init: Init): Promise<NodeInit> {
   }
 }
 
+async function makeHeapRoom(): Promise<void> {
+  const { keepHeapRoom } = await import('../../env/node/heap-room.ts')
+  keepHeapRoom()
+}
+
 /** Returns the broker's options that only the owner of a process may use. */
 function machineFor(isInMemory: boolean): NodeHost['broker'] {
   return {
@@ -251,8 +259,7 @@ function machineFor(isInMemory: boolean): NodeHost['broker'] {
     heapUse,
     openObjectStore: async (settings) => {
       // With a bucket, large unpooled buffers pass through the broker, so the heap needs room.
-      const { keepHeapRoom } = await import('../../env/node/heap-room.ts')
-      keepHeapRoom()
+      await makeHeapRoom()
       return openObjectStore(settings)
     },
   }

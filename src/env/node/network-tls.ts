@@ -214,7 +214,11 @@ function overTls(
   return new NodeSocket({ addresses, socket: secure, reading }, certificate)
 }
 
-/** An accepted TLS connection: performs the handshake, then behaves like any other socket. */
+/**
+ * An accepted TLS connection: performs the handshake, then behaves like any other socket. It has no
+ * `acknowledge`: librdkafka writes a TLS record for each message, and Nagle's algorithm joins these
+ * only while they are not acknowledged.
+ */
 class TlsSocket implements Socket {
   readonly addresses: SocketAddresses
   readonly #socket: net.Socket
@@ -281,10 +285,6 @@ class TlsSocket implements Socket {
   resume(): void {
     this.#paused = false
     this.#secure?.resume()
-  }
-
-  acknowledge(): void {
-    this.#secure?.acknowledge()
   }
 
   limitUnsent(bytes: number): void {

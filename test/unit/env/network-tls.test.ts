@@ -1,6 +1,5 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { fstatSync } from 'node:fs'
 import net from 'node:net'
 import { Duplex } from 'node:stream'
 import tls from 'node:tls'
@@ -154,16 +153,6 @@ describe('TLS listeners', () => {
     await closed
     expect(Buffer.concat(arrived).equals(Buffer.concat([...chunks, Buffer.from('end')]))).toBe(true)
     expect(written).toEqual(['all', 'nothing'])
-  })
-
-  test.runIf(systemCalls())('received bytes can be acknowledged at once', async () => {
-    const { listener, next } = await echoServer()
-    await exchange(client(listener.port), Buffer.from('x'))
-    const acknowledge = vi.spyOn(systemCalls()!, 'acknowledge')
-    cleanUp.push(() => acknowledge.mockRestore())
-    const { socket } = await next()
-    socket.acknowledge?.()
-    expect(acknowledge.mock.calls.map(([file]) => fstatSync(file).isSocket())).toEqual([true])
   })
 
   test.runIf(systemCalls())('the receive buffer can be given a size', async () => {

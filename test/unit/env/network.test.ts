@@ -1,11 +1,13 @@
+import { fstatSync } from 'node:fs'
 import net from 'node:net'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { Listener, Socket, SocketReceiver } from '../../../src/env/env.ts'
 import { NetworkError } from '../../../src/env/env.ts'
 import { EarlyPorts } from '../../../src/env/node/early-ports.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { openFileLimitOf, peerLocationIn } from '../../../src/env/node/network-host.ts'
 import { detachHandle } from '../../../src/env/node/network-socket.ts'
+import { systemCalls } from '../../../src/env/node/system-calls.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { HOST } from '../../host.ts'
 
@@ -97,6 +99,18 @@ describe.each(['user buffer', 'data'] as const)('NodeNetwork reading by %s', (re
     cleanUp.push(() => client.destroy())
     return { server: await next(), client }
   }
+
+  test.runIf(systemCalls() && reading === 'user buffer')(
+    'received bytes can be acknowledged at once',
+    async () => {
+      const { server } = await pair()
+      server.start(new Recorder())
+      const acknowledge = vi.spyOn(systemCalls()!, 'acknowledge')
+      cleanUp.push(() => acknowledge.mockRestore())
+      server.acknowledge?.()
+      expect(acknowledge.mock.calls.map(([file]) => fstatSync(file).isSocket())).toEqual([true])
+    },
+  )
 
   test('bytes arrive in order in the buffers of the receiver', async () => {
     const { server, client } = await pair()
