@@ -155,6 +155,17 @@ describe('TLS listeners', () => {
     expect(written).toEqual(['all', 'nothing'])
   })
 
+  // Each acknowledgement makes librdkafka send its next small TLS record alone.
+  test.runIf(systemCalls())('the kernel decides when to acknowledge received bytes', async () => {
+    const { listener, next } = await echoServer()
+    await exchange(client(listener.port), Buffer.from('x'))
+    const acknowledge = vi.spyOn(systemCalls()!, 'acknowledge')
+    cleanUp.push(() => acknowledge.mockRestore())
+    const { socket } = await next()
+    socket.acknowledge?.()
+    expect(acknowledge).not.toHaveBeenCalled()
+  })
+
   test.runIf(systemCalls())('the receive buffer can be given a size', async () => {
     const { listener, next } = await echoServer()
     await exchange(client(listener.port), Buffer.from('x'))
