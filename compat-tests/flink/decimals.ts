@@ -113,7 +113,11 @@ function quotientOf(depth: number, random: SeededRandom): string {
     const guarded = right.includes('/')
       ? `CASE WHEN ABS(${right}) > 0.001 THEN ${right} END`
       : `NULLIF(${right}, 0)`
-    return `(${left} ${operator} ${LITERALS.includes(right) ? right : guarded})`
+    const result = `(${left} ${operator} ${LITERALS.includes(right) ? right : guarded})`
+    if (operator === '/') return result
+    // Flink's remainder fails if the whole quotient has more than 38 digits.
+    const [dividend, divisor] = [left, right].map((side) => `ABS(CAST(${side} AS DOUBLE))`)
+    return `CASE WHEN ${dividend} < 0.9e38 * ${divisor} THEN ${result} END`
   }
   if (depth === 0) {
     const decimal = `\`${random.pick(Object.keys(DECIMALS))}\``
