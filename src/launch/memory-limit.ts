@@ -2,6 +2,7 @@ import { bigBuffers } from '../base/big-buffers.ts'
 import { reserveBytesOf } from '../broker/log/writing/space-reserve.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
+import { listenersOf, usesTls } from '../config/listeners.ts'
 import { MEMORY_KEY, STORE_KEY } from '../config/memory-budgets.ts'
 import type { NodeMemory } from '../config/node-memory.ts'
 import type { Disk } from '../env/env.ts'
@@ -36,6 +37,15 @@ export function limitMemory(disk: Disk, config: BrokerConfig): void {
   disk.roomBytes = () =>
     memory.account.roomFor(STORE_KEY) + reserveBytesOf(config, disk.capacityBytes)
   memory.account.meter(STORE_KEY, () => disk.usedBytes)
+}
+
+/**
+ * TLS delivers a request in pieces, which are gathered in a buffer that is not pooled. A larger heap
+ * saves collections of these, but a small node needs that memory for what it holds.
+ */
+export function needsHeapRoom(config: BrokerConfig): boolean {
+  const hasTls = listenersOf(config).some(({ securityProtocol }) => usesTls(securityProtocol))
+  return hasTls && config.memory.budgets.poolBytes === Infinity
 }
 
 /** Keeps this process within the bounds of its nodes. Only a command may call this, and no library. */

@@ -5,7 +5,6 @@ import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
-import { listenersOf, usesTls } from '../../config/listeners.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
 import { NodesHere } from '../../embed/cluster/nodes-here.ts'
 import type { RunningNode } from '../../embed/cluster/running-node.ts'
@@ -24,7 +23,7 @@ import { hostname, openFileLimit, peerLocationOf } from '../../env/node/network-
 import { openObjectStore } from '../../env/node/stores/open-store.ts'
 import { threadsOf } from '../../env/node/thread.ts'
 import type { FirstClient } from '../../launch/first-client.ts'
-import { watchMemory } from '../../launch/memory-limit.ts'
+import { needsHeapRoom, watchMemory } from '../../launch/memory-limit.ts'
 import type { ClusterPlan } from '../../launch/plan-cluster.ts'
 import type { NodeHost, NodeInit } from '../../launch/start-node.ts'
 import { hideFromGit } from '../git-ignore.ts'
@@ -173,8 +172,8 @@ export class CommandNodes {
       for (const node of here.nodes) {
         node.onBroker(({ failed }) => failed.then((error) => this.#host.failed(node, error)))
       }
-      // TLS delivers a request in pieces, which are gathered in a buffer that is not pooled.
-      if (listenersOf(this.#config).some((it) => usesTls(it.securityProtocol))) await makeHeapRoom()
+      const configs = here.nodes.flatMap(({ broker }) => broker?.context.config ?? [])
+      if (configs.some(needsHeapRoom)) await makeHeapRoom()
       const topics = plans.find((plan) => plan.topics.length > 0)?.topics ?? []
       await this.#admin?.serve(here, topics, this.#init, this.#host.firstClientOfAdded)
     } catch (error) {

@@ -214,11 +214,7 @@ function overTls(
   return new NodeSocket({ addresses, socket: secure, reading }, certificate)
 }
 
-/**
- * An accepted TLS connection: performs the handshake, then behaves like any other socket. It has no
- * `acknowledge`: librdkafka writes a TLS record for each message, and Nagle's algorithm joins these
- * only while they are not acknowledged.
- */
+/** An accepted TLS connection: performs the handshake, then behaves like any other socket. */
 class TlsSocket implements Socket {
   readonly addresses: SocketAddresses
   readonly #socket: net.Socket
@@ -231,6 +227,7 @@ class TlsSocket implements Socket {
   #closed = false
   /** True if this side closed the connection on purpose. */
   #dropped = false
+  #isAcknowledgementDue = false
 
   constructor(
     socket: net.Socket,
@@ -285,6 +282,19 @@ class TlsSocket implements Socket {
   resume(): void {
     this.#paused = false
     this.#secure?.resume()
+  }
+
+  /**
+   * Acknowledges once a millisecond. librdkafka writes dozens of TLS records for a request, and
+   * Nagle's algorithm joins these only while they are not acknowledged.
+   */
+  acknowledge(): void {
+    if (this.#isAcknowledgementDue) return
+    this.#isAcknowledgementDue = true
+    timers.setTimeout(() => {
+      this.#isAcknowledgementDue = false
+      this.#secure?.acknowledge()
+    }, 1)
   }
 
   limitUnsent(bytes: number): void {

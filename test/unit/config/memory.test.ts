@@ -3,6 +3,7 @@ import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { describeBroker } from '../../../src/config/describe.ts'
 import { GIB, MIB } from '../../../src/config/keys/row.ts'
 import { memoryLimits } from '../../../src/gateways/mqtt/store/memory-limits.ts'
+import { needsHeapRoom } from '../../../src/launch/memory-limit.ts'
 
 function configIn(containerMib: number | undefined, keys = {}, more = {}, heapMib = 4_096) {
   const containerBytes = containerMib && containerMib * MIB
@@ -105,4 +106,14 @@ it.each([
   const machine = { hasServices: true, totalBytes: GIB }
   const config = configIn(mib, { 'ottla.storage': 'memory', ...keys }, machine)
   expect(config.get('ottla.storage.memory.max.bytes')! >> 20).toBe(storeMib)
+})
+
+it.each([
+  [4_096, 'SSL', 1, true],
+  [4_096, 'PLAINTEXT', 1, false],
+  [4_096, 'SSL', 3, false],
+  [256, 'SSL', 1, false],
+])('in %d MiB, with %s and %d nodes, the heap gets room: %s', (mib, protocol, nodeCount, gets) => {
+  const config = configIn(mib, { listeners: `${protocol}://127.0.0.1:9092` }, { nodeCount })
+  expect(needsHeapRoom(config)).toBe(gets)
 })

@@ -155,15 +155,16 @@ describe('TLS listeners', () => {
     expect(written).toEqual(['all', 'nothing'])
   })
 
-  // Each acknowledgement makes librdkafka send its next small TLS record alone.
-  test.runIf(systemCalls())('the kernel decides when to acknowledge received bytes', async () => {
+  test.runIf(systemCalls())('the TLS records of a moment get one acknowledgement', async () => {
     const { listener, next } = await echoServer()
     await exchange(client(listener.port), Buffer.from('x'))
     const acknowledge = vi.spyOn(systemCalls()!, 'acknowledge')
     cleanUp.push(() => acknowledge.mockRestore())
     const { socket } = await next()
-    socket.acknowledge?.()
-    expect(acknowledge).not.toHaveBeenCalled()
+    for (const moment of [1, 2]) {
+      for (let record = 0; record < 40; record++) socket.acknowledge?.()
+      await expect.poll(() => acknowledge.mock.calls.length).toBe(moment)
+    }
   })
 
   test.runIf(systemCalls())('the receive buffer can be given a size', async () => {
