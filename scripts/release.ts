@@ -8,7 +8,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { codeHash } from '../compat-tests/runner/checkout.ts'
+import { codeHash, whyDependenciesAreStale } from '../compat-tests/runner/checkout.ts'
 import { hasPassedOn, RESULT_FILES, type Recorded } from '../compat-tests/runner/results.ts'
 import { suites } from '../compat-tests/runner/suites.ts'
 
@@ -118,6 +118,8 @@ try {
   }).values
   requireTaggedCommit()
   requirePassedTier(allowsStale)
+  const problem = whyDependenciesAreStale(process.cwd())
+  if (problem !== undefined) throw new Error(problem)
   console.log(`building ${sourceTag}`)
   npm('run build --silent')
   const folder = join(work, 'package')

@@ -1,6 +1,7 @@
 // What git says about this checkout.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Committed } from './plan.ts'
 import { RESULT_FILES } from './results.ts'
@@ -30,6 +31,20 @@ export function codeHash(clone = root): string {
   const entries = gitIn(clone, 'ls-tree', '-r', '-z', 'HEAD').split('\0')
   const code = entries.filter((entry) => isCode(entry.slice(entry.indexOf('\t') + 1)))
   return createHash('sha256').update(code.join('\0')).digest('hex').slice(0, 12)
+}
+
+/** Says which installed packages have another version than package-lock.json, if any has. */
+export function whyDependenciesAreStale(clone = root): string | undefined {
+  const read = (path: string) => JSON.parse(readFileSync(join(clone, path), 'utf8'))
+  const locked: Record<string, { version?: string }> = read('package-lock.json').packages
+  const stale = Object.keys(locked).filter(
+    (folder) =>
+      folder.includes('node_modules/') &&
+      existsSync(join(clone, folder, 'package.json')) &&
+      read(`${folder}/package.json`).version !== locked[folder]!.version,
+  )
+  if (stale.length === 0) return undefined
+  return `run \`npm ci\`, since package-lock.json has other versions of ${stale.join(', ')}`
 }
 
 /** Throws if the clone lacks one of the commits. */

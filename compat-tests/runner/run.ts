@@ -1,6 +1,6 @@
 import '../../test/instance-list.ts'
-import { spawnSync } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { execSync, spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import { keepBuild } from '../../scripts/build-users.ts'
@@ -9,7 +9,14 @@ import { buildIfOutdated } from '../../scripts/entries/prepare.js'
 import { isSecured, nodeCount } from '../servers/nodes.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { target } from '../servers/server.ts'
-import { changedSince, codeHash, headCommit, isCode, root } from './checkout.ts'
+import {
+  changedSince,
+  codeHash,
+  headCommit,
+  isCode,
+  root,
+  whyDependenciesAreStale,
+} from './checkout.ts'
 import { readChoice, refuse } from './choice.ts'
 import { runningNode, SHIPPED_NODE } from './node-versions.ts'
 import { hasPassedOn, readResults, record, type SuiteResult, type Tested } from './results.ts'
@@ -57,22 +64,43 @@ const isOwnBuild = process.env['OTTLA_MAIN'] === undefined
 
 /** True if OTTLA_MAIN is in a copy of this checkout's build, as it is under `.ci/run`. */
 function isSameBuild(): boolean {
-  buildIfOutdated(root)
   const folders = [dirname(ottlaMain), join(root, 'dist')]
   return spawnSync('diff', ['-rq', '-x', '.compile-cache', ...folders]).status === 0
+}
+
+/** A copied source may keep an old time, so the times of files do not prove that dist/ has this code. */
+function buildOnceFor(code: string): void {
+  const file = join(root, 'node_modules/.cache/ottla-built-code')
+  const stamp = () =>
+    `${code} ${statSync(join(root, 'dist/package.json'), { throwIfNoEntry: false })?.mtimeMs}`
+  if (!existsSync(file) || readFileSync(file, 'utf8') !== stamp()) {
+    execSync('npm run build --silent', { cwd: root, stdio: 'inherit' })
+  }
+  buildIfOutdated(root)
+  mkdirSync(dirname(file), { recursive: true })
+  writeFileSync(file, stamp())
 }
 
 const changedCode = () => (changedSince('HEAD') ?? []).filter(isCode)
 
 /** A recorded result names its code, so nothing else may have run. */
 function codeToRecord(): Tested {
-  if (!isUsualBroker || !(isOwnBuild || isSameBuild())) {
-    refuse('--record does not go with KAFKA, NODES, SECURED or another build in OTTLA_MAIN')
-  }
+  if (!isUsualBroker) refuse('--record does not go with KAFKA, NODES or SECURED')
   if (runningNode() !== SHIPPED_NODE) refuse(`--record needs Node ${SHIPPED_NODE}`)
   const changed = changedCode()
   if (changed.length > 0) refuse(`--record needs these files committed: ${changed.join(', ')}`)
-  return { commit: headCommit(), code: codeHash() }
+  const problem = whyDependenciesAreStale()
+  if (problem !== undefined) refuse(problem)
+  const code = codeHash()
+  buildOnceFor(code)
+  if (!isOwnBuild && !isSameBuild()) refuse('--record does not go with another build in OTTLA_MAIN')
+  const { OTTLA_IMAGE: image, OTTLA_IMAGE_COMMIT: commitOfImage } = process.env
+  if (image !== undefined && !commitOfImage?.startsWith(headCommit())) {
+    refuse(
+      '--record takes OTTLA_IMAGE only if OTTLA_IMAGE_COMMIT is the commit that is checked out',
+    )
+  }
+  return { commit: headCommit(), code }
 }
 
 const resumes = flags.resume || flags.tier !== undefined

@@ -49,7 +49,7 @@ describe.runIf(process.platform !== 'win32')('a release', { timeout }, () => {
   beforeAll(async () => {
     home = mkdtempSync(join(tmpdir(), 'ottla-releasing-'))
     await run('', 'tar', '-xzf', await pack(home))
-    for (const path of [ACTION, '.gitignore']) {
+    for (const path of [ACTION, '.gitignore', 'package-lock.json']) {
       cpSync(join(root, path), at('package', path), { recursive: true })
     }
     const scripts = { ...manifest.scripts, build: 'exit 0' }
@@ -122,6 +122,13 @@ describe.runIf(process.platform !== 'win32')('a release', { timeout }, () => {
     const brokers = values.get('steps.start.outputs.brokers')!
     expect(await ottla('produce', 't', '-v', 'a', '-b', brokers)).toBe('sent 1 record to t')
     expect([at('cache'), at('action/node_modules')].filter(existsSync)).toEqual([])
+  })
+
+  it('is refused if an installed package has another version than the lock file', async () => {
+    mkdirSync(at('package/node_modules/pino'), { recursive: true })
+    onTestFinished(() => rmSync(at('package/node_modules'), { recursive: true }))
+    writeFileSync(at('package/node_modules/pino/package.json'), '{ "version": "1.0.0" }')
+    await expect(release()).rejects.toThrow(/run `npm ci`.* node_modules\/pino\n/)
   })
 
   it('can be repeated, but not with stale suites, or other contents under its version', async () => {
