@@ -33,7 +33,9 @@ async function failuresOf(outcomes: boolean[]) {
     vi.advanceTimersByTime(6 * 60_000)
   }
   socket.end()
-  return (await result).tests.filter(({ passed }) => !passed).map(({ message }) => message!.trim())
+  // Further lines are standard error, where the shell may report the signal before it is killed.
+  const failures = (await result).tests.filter(({ passed }) => !passed)
+  return failures.map(({ message }) => message!.split('\n')[0])
 }
 
 it('a suite may outlast its limit while its checks pass', async () => {
