@@ -145,6 +145,11 @@ if (passedBefore.length > 0) {
 
 mkdirSync(toolsFolder, { recursive: true })
 // All installations come first: they block this process, which has to serve running suites.
+// A handler would wait for the last of them too, so signals have their default effect meanwhile.
+const handlers = ['SIGINT', 'SIGTERM'].flatMap((signal) =>
+  process.rawListeners(signal).map((handler) => [signal, handler as () => void] as const),
+)
+for (const [signal, handler] of handlers) process.off(signal, handler)
 const programs = new Map<Suite, Program>()
 for (const suite of chosen.filter((each) => !hasPassed(each))) {
   if (resumes) say(`preparing ${suite.name}`)
@@ -154,6 +159,7 @@ for (const suite of chosen.filter((each) => !hasPassed(each))) {
     notStarted(suite, error)
   }
 }
+for (const [signal, handler] of handlers) process.on(signal, handler)
 if (flags.prepare) process.exit(results.size === 0 ? 0 : 1)
 
 const runAll = (suites: readonly Suite[], cores: number) =>
