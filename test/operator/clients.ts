@@ -11,6 +11,14 @@ const MONTH_MS = 30 * 24 * 3_600_000
 const WRITE_INTERVAL_MS = 100
 const SHOP = { sasl: { mechanism: 'scram-sha-512', username: 'shop', password: PASSWORD } } as const
 const RETRY = { retries: 5, initialRetryTime: 50, maxRetryTime: 100 }
+/**
+ * A consumer of kafkajs does not start again if its group has no coordinator for as long as it
+ * retries, or if a node stops in the middle of a login with SCRAM.
+ */
+const NOT_RETRIED = [
+  /^Failed to find group coordinator$/,
+  /authentication failed: (Not connected|Closed connection|Connection (error|closed))/,
+]
 
 /**
  * An application that writes, reads and commits `orders` with kafkajs, as the user `shop`. Each
@@ -61,8 +69,7 @@ export class Clients {
     consumer.on('consumer.crash', ({ payload: { error, restart } }) => {
       this.#note(error)
       if (restart || this.#isEnding) return
-      // kafkajs does not start again if a group has no coordinator for as long as it retries.
-      if (error.message === 'Failed to find group coordinator') void this.#consume()
+      if (NOT_RETRIED.some((pattern) => pattern.test(error.message))) void this.#consume()
       else this.#faults.push(`the consumer has ended: ${error}`)
     })
     consumer.on('consumer.commit_offsets', ({ payload }) => {
