@@ -1,4 +1,4 @@
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -20,7 +20,7 @@ RUN mkdir /duckdb \
 # Leaves the optional native packages. All others are in the bundles.
 RUN npm prune --omit=dev --omit=peer --ignore-scripts --no-audit --no-fund && rm -rf node_modules/.cache
 
-FROM node:24-bookworm-slim AS broker
+FROM node:26-bookworm-slim AS broker
 LABEL org.opencontainers.image.title="Ottla" \
       org.opencontainers.image.description="A Kafka-wire-compatible event-streaming broker" \
       org.opencontainers.image.licenses="Apache-2.0"

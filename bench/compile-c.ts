@@ -6,7 +6,15 @@ import { fileURLToPath } from 'node:url'
 export function compileC(file: string, folder: string, library?: string): string {
   const program = join(folder, basename(file, '.c'))
   const source = fileURLToPath(new URL(file, import.meta.url))
-  const options = ['-O2', '-o', program, source, ...(library ? [`-l${library}`] : []), '-pthread']
+  const options = [
+    '-std=gnu23',
+    '-O2',
+    '-o',
+    program,
+    source,
+    ...(library ? [`-l${library}`] : []),
+    '-pthread',
+  ]
   try {
     execFileSync('gcc', options, { stdio: ['ignore', 'ignore', 'inherit'] })
   } catch (cause) {

@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { node24 } from '../compat-tests/runner/toolchains.ts'
 import { BrokerProcess } from '../compat-tests/servers/broker-process.ts'
 import { kafkaProcess, propertiesText } from '../compat-tests/servers/kafka-process.ts'
 import { ottlaMain } from '../compat-tests/servers/ottla.ts'
@@ -34,7 +33,7 @@ export interface Contender {
 
 /**
  * Parses `kafka`, `flushed`, `sync`, `os` or `small`, followed by any of `KEY=VALUE` for the broker,
- * `--FLAG` for Node, `node=24` or `node=PATH` for another Node, and `checkout=DIR` for another build.
+ * `--FLAG` for Node, `node=PATH` for another Node, and `checkout=DIR` for another build.
  */
 export function parseContender(text: string): Contender {
   const [kind = '', ...words] = text.trim().split(/\s+/)
@@ -49,7 +48,7 @@ export function parseContender(text: string): Contender {
   if (!Object.hasOwn(OTTLA, kind)) {
     throw new Error(`a contender begins with kafka, flushed, sync, os or small, not with "${kind}"`)
   }
-  const program = node === '24' ? node24().node : (node ?? process.execPath)
+  const program = node ?? process.execPath
   const main = checkout === undefined ? ottlaMain : resolve(checkout, 'dist/main.js')
   if (!existsSync(main)) throw new Error(`${main} is missing: npm run build`)
   // The broker's own working directory is removed at the end. A later flag overrides this one.

@@ -46,7 +46,7 @@ function performanceProgram(): string | undefined {
   try {
     const files = ['-I', headers, '-o', program, source]
     const libraries = ['-lrdkafka', '-lpthread', '-lz', '-lm']
-    execFileSync('gcc', ['-O2', '-w', ...files, ...libraries], { stdio: 'pipe' })
+    execFileSync('gcc', ['-std=gnu23', '-O2', '-w', ...files, ...libraries], { stdio: 'pipe' })
   } catch (error) {
     process.stderr.write(`no C client: ${error instanceof Error ? error.message : error}\n`)
     return undefined

@@ -8,7 +8,7 @@
  *
  * With --image, which must have Node, each node runs in a container with that limit, on the engine
  * that DOCKER_HOST names. With --cgroup, it runs in a new cgroup below that one. Otherwise it is told
- * its bound, and only watched. Without --image, nodes run on Node 24. Needs Linux and openssl.
+ * its bound, and only watched. Without --image, nodes run on this Node. Needs Linux and openssl.
  *
  * --against first fills that release to 80 % of a cgroup, with 16 MiB for the pages of its program
  * that are in use. This build must then take as much.

@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { node24 } from '../../compat-tests/runner/toolchains.ts'
 import { freePort } from '../../compat-tests/servers/readiness.ts'
 import { pause } from '../measuring.ts'
 import { Cgroup } from './cgroup.ts'
@@ -86,8 +85,8 @@ export class WatchedNode {
     const [program = '', ...rest] = image
       ? [...docker, image, 'node', ...words]
       : this.cgroup
-        ? [...this.cgroup.prefix, node24().node, ...words]
-        : [node24().node, ...words, '--set', `ottla.memory.bytes=${mib * 2 ** 20}`]
+        ? [...this.cgroup.prefix, process.execPath, ...words]
+        : [process.execPath, ...words, '--set', `ottla.memory.bytes=${mib * 2 ** 20}`]
     const child = spawn(program, rest)
     for (const output of [child.stdout, child.stderr]) {
       output.on('data', (text) => {

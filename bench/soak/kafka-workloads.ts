@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { node24 } from '../../compat-tests/runner/toolchains.ts'
+import { platformaticModules } from '../../compat-tests/runner/toolchains.ts'
 import { alterConfigs, ResourceType } from '../../src/client/configs.ts'
 import { Consumer } from '../../src/client/consumer.ts'
 import type { KafkaClient } from '../../src/client/kafka-client.ts'
@@ -131,7 +131,7 @@ async function firstOffset(
 }
 
 const platformatic = await import(
-  pathToFileURL(join(node24().modules, '@platformatic/kafka/dist/index.js')).href
+  pathToFileURL(join(platformaticModules(), '@platformatic/kafka/dist/index.js')).href
 )
 
 /** A second stock client beside kafkajs, whose pauses after a kill are its own. */

@@ -12,7 +12,7 @@ import { COUNT, copyNumbers } from '../../test/unit/embed/chaos/copy-numbers.ts'
 import { check, print } from '../runner/check.ts'
 import { clientJars, compatFolder, goProgram, kafkaVersion } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
-import { inJava, inNode24, inPython, JobProcess } from './jobs.ts'
+import { inJava, inNode, inPython, JobProcess } from './jobs.ts'
 
 const SEEDS = (process.env['CHAOS_SEEDS'] ?? '1,2,3').split(',').map(Number)
 const ONLY = process.env['CHAOS_ONLY'] ?? ''
@@ -40,7 +40,7 @@ function copierOf(program: JobProcess): Copier {
 const java = () => copierOf(inJava('Copier.java', clientJars(kafkaVersion)))
 const python = (client: string) => copierOf(inPython('copier.py', client))
 const go = (client: string) => copierOf(new JobProcess(goProgram('chaos', 'go/chaos'), [client]))
-const platformatic = (client: string) => copierOf(inNode24('copier.mjs', client))
+const platformatic = (client: string) => copierOf(inNode('copier.mjs', client))
 const kafkajs = (): Copier => ({
   copy: ({ brokers }, mode) => copyNumbers(brokers, mode),
   end() {},

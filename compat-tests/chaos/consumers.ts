@@ -2,7 +2,7 @@
 // and catch no error. Each reads the topic `orders` in the group `billing`. As a job of `jobs.ts`
 // it prints `record PARTITION OFFSET`, `assigned P,P,…` if its library tells, and `stopped`.
 import { goProgram, rustProgram, streamsJars } from '../runner/toolchains.ts'
-import { inJava, inNode24, inPython, JobProcess } from './jobs.ts'
+import { inJava, inNode, inPython, JobProcess } from './jobs.ts'
 
 /** A consumer commits after each record or poll, unless its mode is about commits. */
 export type Mode =
@@ -47,7 +47,7 @@ export const CONSUMER_MODES = {
 
 export type Client = keyof typeof CONSUMER_MODES
 
-const node = (client: Client) => inNode24('consumers.mjs', client)
+const node = (client: Client) => inNode('consumers.mjs', client)
 const python = (client: Client) => inPython('consumers.py', client)
 const go = (client: Client) =>
   new JobProcess(goProgram('chaos-consumers', 'go/chaos/consumers'), [client])

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { compatFolder, node24, python, SHORT_LIVED_JVM } from '../runner/toolchains.ts'
+import { compatFolder, platformaticModules, python, SHORT_LIVED_JVM } from '../runner/toolchains.ts'
 
 /** Gets the first word and the rest of each line that a job prints. */
 export type Listener = (word: string, rest: string) => void
@@ -53,7 +53,8 @@ export const inJava = (file: string, jars: string) =>
 export const inPython = (file: string, client: string) =>
   new JobProcess(python(), ['-B', here(file), client])
 
-export function inNode24(file: string, client: string): JobProcess {
-  const { node, modules } = node24()
-  return new JobProcess(node, [here(file), client], { CLIENT_MODULES: modules })
+export function inNode(file: string, client: string): JobProcess {
+  return new JobProcess(process.execPath, [here(file), client], {
+    CLIENT_MODULES: platformaticModules(),
+  })
 }

@@ -38,7 +38,17 @@ function fails(node: ClusterNode): Trouble {
 
 const library = join(toolsFolder, 'failing-disk.so')
 const source = join(compatFolder, 'cluster/failing-disk.c')
-execFileSync('cc', ['-shared', '-fPIC', '-Wall', '-Werror', '-o', library, source, '-ldl'])
+execFileSync('cc', [
+  '-std=gnu23',
+  '-shared',
+  '-fPIC',
+  '-Wall',
+  '-Werror',
+  '-o',
+  library,
+  source,
+  '-ldl',
+])
 process.env['LD_PRELOAD'] = library
 
 print({ client: 'disks that fail: kafkajs, Java client', version: kafkaVersion })

@@ -12,7 +12,6 @@ import { image, olderImage } from './images.ts'
 
 const PASSPHRASE = 'changeit'
 const program = fileURLToPath(new URL('stock-module.mjs', import.meta.url))
-const node24 = process.env['NODE24'] ?? process.execPath
 const stores = mkdtempSync(join(tmpdir(), 'ottla-stores-'))
 
 /**
@@ -41,14 +40,14 @@ const checks = [
   ['kafka-11 with KRaft', 'kafka-11', image, 'plain'],
   ['kafka-11 with TLS and SCRAM', 'kafka-11', image, 'sasl'],
   ['kafka-11 with ZooKeeper, TLS and SCRAM', 'kafka-11', olderImage, 'sasl'],
-  ['kafka-12 with KRaft', 'kafka-12', image, 'plain', node24],
+  ['kafka-12 with KRaft', 'kafka-12', image, 'plain'],
   ['redpanda-10', 'redpanda-10', image, 'redpanda'],
-  ['redpanda-12', 'redpanda-12', image, 'redpanda', node24],
+  ['redpanda-12', 'redpanda-12', image, 'redpanda'],
 ] as const
-for (const [name, module, tag, mode, node = process.execPath] of checks) {
+for (const [name, module, tag, mode] of checks) {
   await check('network', `Node: ${name}`, async () => {
     const environment = { STORES: stores, KAFKAJS_NO_PARTITIONER_WARNING: '1' }
-    await run(node, [program, module, tag, mode], { environment })
+    await run(process.execPath, [program, module, tag, mode], { environment })
   })
 }
 rmSync(stores, { recursive: true })

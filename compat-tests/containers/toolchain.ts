@@ -74,9 +74,9 @@ export function recipeJars(): Record<string, string> {
 
 export const recipePython = () =>
   pythonWith('containers-recipe', [
-    'kafka-python==3.0.12',
-    'pytest==8.4.2',
-    'testcontainers==4.15.0',
+    'kafka-python==3.0.13',
+    'pytest==9.2.0',
+    'testcontainers==4.16.0',
   ])
 
 /**
@@ -95,7 +95,7 @@ export function containerImage(): void {
   }
   const built = process.env['OTTLA_IMAGE']
   if (built === undefined) {
-    pullOnce('node:24-bookworm-slim')
+    pullOnce('node:26-bookworm-slim')
     docker('build', '--tag', image, join(compatFolder, '..'))
     docker('build', '--target', 'sql', '--tag', sqlImage, join(compatFolder, '..'))
   } else {

@@ -11,15 +11,15 @@ import {
   requireProgram,
 } from '../runner/toolchains.ts'
 
-export const javaSdkVersion = '2.41.21'
-export const kclVersion = '3.5.1'
-const BOTO3 = 'boto3==1.45.8'
+export const javaSdkVersion = '2.61.10'
+export const kclVersion = '3.6.0'
+const BOTO3 = 'boto3==1.45.15'
 
 export const boto3 = () => pythonWith('boto3', [BOTO3])
 
 /** KCL keeps its leases in DynamoDB. */
 export const moto = () =>
-  pythonWith('moto', [BOTO3, 'moto[dynamodb]==5.2.7', 'flask==3.1.3', 'flask-cors==6.0.5'])
+  pythonWith('moto', [BOTO3, 'moto[dynamodb]==5.2.7', 'flask==3.1.3', 'flask-cors==6.1.0'])
 
 /** Returns the class path of the SDK for Java and `SdkChecks.java`. */
 export const javaSdkClassPath = () =>

@@ -7,7 +7,7 @@ import { stepsOf, USUAL_ADDRESS } from '../../test/docs/steps.ts'
 import { check, print } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
 import { compatFolder } from '../runner/toolchains.ts'
-import { jestFor, nodeFor, ottlaRun, project, runTests, vitest } from './project.ts'
+import { jestFor, ottlaRun, project, runTests, vitest } from './project.ts'
 import { confluentVersion, nestVersion } from './toolchain.ts'
 
 print({
@@ -22,7 +22,7 @@ const runsOf = (app: string) => ({
   'Jest, own broker': [...jestFor(app), 'own.jest'],
   'Jest, global setup': [...jestFor(app), 'shared.jest'],
   'Vitest under ottla run': [
-    ...ottlaRun('--dev --admin-port 0 --topic orders --topic invoices', app),
+    ...ottlaRun('--dev --admin-port 0 --topic orders --topic invoices'),
     ...[...vitest, 'shared.vitest'],
   ],
 })
@@ -54,17 +54,14 @@ const filter = (path: string) => !path.endsWith('node_modules')
 cpSync(join(compatFolder, '../examples/nestjs'), example, { recursive: true, filter })
 await checkTests('the NestJS example', vitest, 'nestjs', example)
 
-for (const [app, client] of [
-  ['confluent', "Confluent's client"],
-  ['platformatic', "Platformatic's client"],
-] as const) {
+for (const client of ["Confluent's client", "Platformatic's client"]) {
   await check('groups', `${client} works as docs/clients.md shows it`, async () => {
     const [source, start] = stepsOf(section(readPage('docs/clients.md'), `Node with ${client}`))
     ok(source && 'file' in source && start && 'command' in start)
     const content = source.content.replace(`'${USUAL_ADDRESS}'`, 'process.env.KAFKA_BROKERS')
     ok(!content.includes(USUAL_ADDRESS))
     writeFileSync(join(project, source.file), content)
-    const words = [...ottlaRun('--topic greetings', app), source.file]
-    equal((await run(nodeFor(app), words, { folder: project })).stdout.toString(), start.output)
+    const words = [...ottlaRun('--topic greetings'), source.file]
+    equal((await run(process.execPath, words, { folder: project })).stdout.toString(), start.output)
   })
 }

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pack } from '../../test/package/pack.ts'
 import { Command, run } from '../runner/command.ts'
-import { node24 } from '../runner/toolchains.ts'
+import { platformaticModules } from '../runner/toolchains.ts'
 import { nodeAppModules } from './toolchain.ts'
 
 const RUN_MS = 480_000
@@ -30,14 +30,13 @@ const modules = nodeAppModules()
 const installed = join(project, 'node_modules/ottla')
 symlinkSync(modules, join(top, 'node_modules'))
 mkdirSync(installed, { recursive: true })
-symlinkSync(join(node24().modules, '@platformatic'), join(project, 'node_modules/@platformatic'))
+symlinkSync(
+  join(platformaticModules(), '@platformatic'),
+  join(project, 'node_modules/@platformatic'),
+)
 await run('tar', ['-xzf', await pack(top), '--strip-components=1', '-C', installed])
 cpSync(join(import.meta.dirname, 'project'), project, { recursive: true })
 writeFileSync(join(project, 'package.json'), '{}')
-
-/** Platformatic's client needs a newer Node than the one that Confluent's was compiled for. */
-export const nodeFor = (app: string) =>
-  app.startsWith('platformatic') ? node24().node : process.execPath
 
 export const vitest = [
   join(modules, 'vitest/vitest.mjs'),
@@ -52,15 +51,15 @@ export const jestFor = (app: string) => [
   ...[join(modules, 'jest/bin/jest.js'), '--json'],
 ]
 
-export const ottlaRun = (options: string, app: string) => [
-  ...[join(installed, 'dist/main.js'), 'run', ...options.split(' '), '--', nodeFor(app)],
+export const ottlaRun = (options: string) => [
+  ...[join(installed, 'dist/main.js'), 'run', ...options.split(' '), '--', process.execPath],
 ]
 
 /** Runs a test runner with one of the applications of `project/apps.cjs`, and reads its report. */
 export async function runTests(words: readonly string[], app: string, folder = project) {
   const report = join(mkdtempSync(join(top, 'report-')), 'report.json')
   const options = { folder, environment: { APP: app }, isGroup: true }
-  const command = new Command(nodeFor(app), [...words, `--outputFile=${report}`], options)
+  const command = new Command(process.execPath, [...words, `--outputFile=${report}`], options)
   const { code, stderr } = await command.finish(RUN_MS)
   if (code !== 0) process.stderr.write(stderr)
   const files: { assertionResults: TestResult[] }[] = JSON.parse(

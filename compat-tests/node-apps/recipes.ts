@@ -57,7 +57,7 @@ for (const file of ['apps.cjs', 'recipes.test.cjs']) {
 const LIMIT = '--testTimeout=30000'
 const runsOf = (app: string) => ({
   Vitest: [...vitest, '--globals', LIMIT, '--hookTimeout=30000'],
-  'Jest under ottla run': [...ottlaRun('--admin-port 0', app), ...jestFor(app), LIMIT],
+  'Jest under ottla run': [...ottlaRun('--admin-port 0'), ...jestFor(app), LIMIT],
 })
 
 async function checkRecipes(app: string, how: string, words: string[]): Promise<void> {
@@ -104,7 +104,7 @@ async function checkPage(app: string, file: string): Promise<void> {
     await check('groups', `the tests of docs/testing.md with ${file} have ${verdict}`, async () => {
       notEqual(twin, right)
       writeFileSync(join(folder, 'billing.mjs'), source)
-      const words = [...ottlaRun('--admin-port 0', app), ...vitest, LIMIT]
+      const words = [...ottlaRun('--admin-port 0'), ...vitest, LIMIT]
       const { tests } = await runTests(words, app, folder)
       const messages = tests.flatMap(({ failureMessages }) => failureMessages)
       deepEqual(

@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import { download } from '../runner/download.ts'
 import { installOnce, quietNpm, requireProgram } from '../runner/toolchains.ts'
 
-export const confluentVersion = '1.9.0'
-export const nestVersion = '11.2.12'
+export const confluentVersion = '1.11.1'
+export const nestVersion = '12.9.0'
 const LIBRDKAFKA = '2.14.1'
 const PACKAGES = [
   `@confluentinc/kafka-javascript@${confluentVersion}`,
   ...['common', 'core', 'microservices'].map((name) => `@nestjs/${name}@${nestVersion}`),
-  ...['kafkajs@2.2.4', 'vitest@4', 'vite@7', 'jest@30', 'msw@2', 'node-gyp@11'],
+  ...['kafkajs@2.2.4', 'vitest@5', 'vite@8', 'jest@30', 'msw@3', 'node-gyp@13'],
 ]
 
 /**

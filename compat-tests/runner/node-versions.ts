@@ -1,15 +1,15 @@
 // The versions of Node on which suites and benchmarks run.
 import { delimiter, dirname, join } from 'node:path'
 import type { Program } from './suite.ts'
-import { newestTools, node24, nodeOf, npmSetting } from './toolchains.ts'
+import { newestTools, nodeOf, npmSetting } from './toolchains.ts'
 
 /** The container image has this one. */
-export const SHIPPED_NODE = 24
+export const SHIPPED_NODE = 26
 
 const FOLDERS = {
   20: () => dirname(nodeOf('20.20.2')),
   22: () => dirname(nodeOf('22.24.0')),
-  24: () => dirname(node24().node),
+  24: () => dirname(nodeOf('24.21.0')),
   26: newestTools,
 }
 

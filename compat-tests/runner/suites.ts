@@ -70,9 +70,9 @@ import {
   kafkaJars,
   kafkaVersion,
   kcat,
-  node24,
   oidcProvider,
   pgBouncer,
+  platformaticModules,
   prometheus,
   protoc,
   python,
@@ -314,12 +314,12 @@ const release: readonly Row[] = [
   ),
   client(
     'platformatic',
-    '@platformatic/kafka 2 on Node 24',
+    '@platformatic/kafka 2',
     [...paths.CLIENT, ...own('platformatic/')],
     () => ({
-      command: node24().node,
+      command: process.execPath,
       parameters: [join(compatFolder, 'platformatic/checks.mjs')],
-      environment: { CLIENT_MODULES: node24().modules },
+      environment: { CLIENT_MODULES: platformaticModules() },
     }),
   ),
   client(
@@ -576,7 +576,14 @@ const release: readonly Row[] = [
     what: 'right programs of stock clients, and the examples, under --chaos with several seeds',
     paths: [...paths.CHAOS, ...own('chaos/', 'go/chaos/')],
     limitMinutes: 20,
-    needs: [ottla, java, javaClients, python, node24, () => goProgram('chaos', 'go/chaos')],
+    needs: [
+      ottla,
+      java,
+      javaClients,
+      python,
+      platformaticModules,
+      () => goProgram('chaos', 'go/chaos'),
+    ],
     program: () => typescript('chaos/chaos.ts'),
   },
   {
@@ -587,7 +594,7 @@ const release: readonly Row[] = [
       java,
       streamsJars,
       python,
-      node24,
+      platformaticModules,
       () => goProgram('chaos-consumers', 'go/chaos/consumers'),
       () => rustProgram('rust', 'consumers'),
     ],
@@ -608,14 +615,14 @@ const release: readonly Row[] = [
     'node-apps',
     'docs/testing.md with NestJS and three clients, in Vitest and Jest',
     ['src/embed/', 'examples/nestjs/', 'docs/clients.md', ...own('node-apps/')],
-    [nodeAppModules, node24],
+    [nodeAppModules, platformaticModules],
     'node-apps/node-apps.ts',
   ),
   script(
     'node-recipes',
     'the waits and their twins with three clients, in Vitest and Jest',
     ['src/embed/', 'docs/testing.md', ...own('node-apps/')],
-    [nodeAppModules, node24],
+    [nodeAppModules, platformaticModules],
     'node-apps/recipes.ts',
   ),
   runningApps(
@@ -776,7 +783,7 @@ const release: readonly Row[] = [
   },
   onImage('containers-node', 'the image under Testcontainers for Node', paths.IMAGE, () => ({
     ...typescript('containers/stock-modules.ts'),
-    environment: { CLIENT_MODULES: containerModules(), NODE24: node24().node },
+    environment: { CLIENT_MODULES: containerModules() },
   })),
   onImage(
     'containers-java',
@@ -1203,10 +1210,10 @@ const search: readonly Row[] = [
 /** These are for a change to a dependency, the bundle, `src/env/node` or the chart. */
 const platform: readonly Row[] = [
   RUNTIMES,
-  ...([20, 22, 26] as const).map((major) =>
+  ...([20, 22, 24] as const).map((major) =>
     variant(`codecs-node${major}`, CODECS, `on Node ${major}`, paths.CODECS, onNode(major)),
   ),
-  ...([20, 26] as const).flatMap((major): Row[] => [
+  ...([20, 24] as const).flatMap((major): Row[] => [
     variant(
       `kafkajs-node${major}`,
       KAFKAJS,
@@ -1223,18 +1230,27 @@ const platform: readonly Row[] = [
     },
   ]),
   variant(
-    'from-git-node26',
+    'from-git-npm12',
     RUNTIMES,
     'npm 12 from git',
     [...paths.PACKAGE, ...own('runtimes/')],
     withWords('^from git: npm'),
     onNode(26),
   ),
-  variant('runtimes-node20', RUNTIMES, 'npm and Node 20', paths.RUNTIMES, WITH_NPM, onNode(20)),
+  ...([20, 24] as const).map((major) =>
+    variant(
+      `runtimes-node${major}`,
+      RUNTIMES,
+      `npm and Node ${major}`,
+      paths.RUNTIMES,
+      WITH_NPM,
+      onNode(major),
+    ),
+  ),
   variant(
-    'runtimes-node26',
+    'runtimes-npm12',
     RUNTIMES,
-    'Node 26, npm 12 and Vitest 5',
+    'npm 12 and Vitest 5',
     [...paths.RUNTIMES, 'README.md'],
     WITH_NPM,
     onNode(26),

@@ -4,7 +4,7 @@ import {
   clientJars,
   goProgram,
   kafkaVersion,
-  node24,
+  platformaticModules,
   SHORT_LIVED_JVM,
 } from '../runner/toolchains.ts'
 import { pytestPython, sparkJars } from './toolchain.ts'
@@ -36,7 +36,7 @@ const java = (jars: string) => ['java', ...SHORT_LIVED_JVM, '-cp', join(jars, '*
 
 function clients(): Record<string, Row> {
   const python = (client: string) => [pytestPython(), own('billing.py'), client]
-  const [go, { node, modules }] = [goProgram('billing'), node24()]
+  const [go, modules] = [goProgram('billing'), platformaticModules()]
   return {
     kafkajs: {
       command: [process.execPath, own('billing.js'), 'kafkajs'],
@@ -45,7 +45,7 @@ function clients(): Record<string, Row> {
       afterFailure: { ignore: ['billing'] },
     },
     '@platformatic/kafka': {
-      command: [node, own('billing.js'), 'platformatic'],
+      command: [process.execPath, own('billing.js'), 'platformatic'],
       modes: ['group'],
       assigns: false,
       variables: { CLIENT_MODULES: modules },

@@ -1,6 +1,6 @@
 import { copyJars, installOnce, pythonWith } from '../runner/toolchains.ts'
 
-export const sparkVersion = '4.1.1'
+export const sparkVersion = '4.3.0'
 
 export const sparkJars = () =>
   installOnce(`spark-${sparkVersion}`, (folder) =>
@@ -9,10 +9,10 @@ export const sparkJars = () =>
 
 export const pytestPython = () =>
   pythonWith('running-apps-python', [
-    'aiokafka==0.14.0',
-    'confluent-kafka==2.16.1',
-    'kafka-python==3.0.12',
-    'pytest==8.4.2',
-    'pytest-randomly==4.0.1',
-    'pytest-xdist==3.8.0',
+    'aiokafka==0.15.0',
+    'confluent-kafka==2.16.2',
+    'kafka-python==3.0.13',
+    'pytest==9.2.0',
+    'pytest-randomly==5.1.0',
+    'pytest-xdist==3.9.0',
   ])

@@ -7,7 +7,7 @@ import { copyJars, installOnce } from '../runner/toolchains.ts'
 import { kafkaClasspath, propertiesText } from './kafka-process.ts'
 import { freePort } from './readiness.ts'
 
-export const debeziumVersion = '3.7.1.Final'
+export const debeziumVersion = '3.8.0.Final'
 
 type Config = Readonly<Record<string, string>>
 

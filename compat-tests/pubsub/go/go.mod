@@ -1,6 +1,6 @@
 module ottla.compat/pubsub
 
-go 1.26.0
+go 1.27.0
 
 require (
 	cloud.google.com/go/pubsub/v2 v2.10.0
@@ -34,7 +34,7 @@ require (
 	go.opentelemetry.io/otel/metric v1.48.0 // indirect
 	go.opentelemetry.io/otel/sdk v1.48.0 // indirect
 	go.opentelemetry.io/otel/trace v1.48.0 // indirect
-	golang.org/x/crypto v0.61.0 // indirect
+	golang.org/x/crypto v0.62.0 // indirect
 	golang.org/x/net v0.65.0 // indirect
 	golang.org/x/oauth2 v0.38.0 // indirect
 	golang.org/x/sync v0.25.0 // indirect

@@ -8,11 +8,11 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - uses: actions/setup-python@v5
-        with: { python-version: '3.11' }
+        with: { python-version: '3.15' }
       - uses: actions/setup-java@v4
-        with: { distribution: temurin, java-version: 17 }
+        with: { distribution: temurin, java-version: 25 }
       - run: npm install --global ./ottla-0.8.0.tgz
       - run: npm install && pip install -r requirements.txt
       - run: ottla run --nodes ${{ matrix.nodes }} -- npm test
