@@ -1,6 +1,6 @@
 // Formats Markdown for a terminal or a pipe.
 import { stripVTControlCharacters } from 'node:util'
-import type Token from 'markdown-it/lib/token.mjs'
+import type { Token } from 'markdown-it'
 import { wrapText } from '../columns.ts'
 import type { Style } from '../style.ts'
 
@@ -108,11 +108,11 @@ function inlineText({ style, targetOf }: Layout, { children }: Token): string {
       case 'hardbreak':
         return ' '
       case 'image':
-        return `Picture: ${token.content}${targetText(token.attrGet('src') ?? '')}`
+        return `Picture: ${token.content}${targetText(String(token.attrGet('src') ?? ''))}`
       case 'link_close':
         return targetText(link)
       default:
-        if (token.type === 'link_open') link = token.attrGet('href') ?? ''
+        if (token.type === 'link_open') link = String(token.attrGet('href') ?? '')
         if (token.tag === 'strong') isStrong = token.nesting > 0
         return ''
     }
