@@ -83,7 +83,7 @@ async function fill(client: KafkaClient, name: string, batches: readonly Buffer[
 
 async function untilCopied({ name, topic, client }: Copier, count: number): Promise<void> {
   const questions = partitions.map((partition) => ({ topic, partition, time: OffsetTime.latest }))
-  for (const untilMs = performance.now() + DEADLINE_MS; performance.now() < untilMs; ) {
+  for (const untilMs = performance.now() + DEADLINE_MS; performance.now() < untilMs;) {
     const isThere =
       (await client.metadata([topic])).topics[0]?.partitions.length === partitions.length
     const ends = isThere ? await listOffsets(client, questions) : []

@@ -1,11 +1,7 @@
 import type { Measured, Work } from './load.ts'
 
 export type Figure =
-  | 'requestsPerSecond'
-  | 'megabytesPerSecond'
-  | 'p50Us'
-  | 'elapsedMs'
-  | 'parkedKilobytes'
+  'requestsPerSecond' | 'megabytesPerSecond' | 'p50Us' | 'elapsedMs' | 'parkedKilobytes'
 
 /** What a scenario is compared with, measured in the same round. */
 export type Baseline =

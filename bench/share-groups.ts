@@ -110,7 +110,7 @@ async function readPlainly(port: number, topicId: string): Promise<void> {
   await Promise.all(
     partitionsOf(() => 0).map(async (_, partition) => {
       const client = await BrokerClient.connect(port)
-      for (let offset = 0; offset < records / partitions; ) {
+      for (let offset = 0; offset < records / partitions;) {
         const response = await client.send('Fetch', 13, {
           maxWaitMs: 500,
           minBytes: 1,

@@ -97,7 +97,7 @@ async function replay(port: number, bytesPerSecond = Infinity, isOver = () => fa
   const shape = { topic: TOPIC, partition: 0, maxBytes: MIB, minBytes: 1, maxWaitMs: 500 }
   const beganMs = performance.now()
   let bytes = 0
-  for (let offset = 0; offset < batchCount * RECORDS_PER_BATCH && !isOver(); ) {
+  for (let offset = 0; offset < batchCount * RECORDS_PER_BATCH && !isOver();) {
     const { recordBytes } = await new Promise<ReturnType<typeof fetchedRecords>>((resolve) => {
       answered = resolve
       peer.send(fetchFrame({ offset, ...shape }))

@@ -207,7 +207,7 @@ const jitMs = ({ nodes }: Cluster) => nodes.reduce((sum, { pid }) => sum + jitCo
 /** Waits for the broker's remaining work and then the kernel's, so that none falls into a turn. */
 async function settle(cluster: Cluster): Promise<void> {
   const deadline = performance.now() + MAX_SETTLE_MS
-  for (let isIdle = false; !isIdle && performance.now() < deadline; ) {
+  for (let isIdle = false; !isIdle && performance.now() < deadline;) {
     const before = cpuMs(cluster)
     await pause(IDLE_MS)
     isIdle = cpuMs(cluster) - before <= TICK_MS * cluster.nodes.length

@@ -22,7 +22,7 @@ async function main(servers: string, topic: string, partitions: number, records:
   )
   let parts: Buffer[] = []
   let inserting: Promise<unknown> = Promise.resolve()
-  for (let count = 0; count < records; ) {
+  for (let count = 0; count < records;) {
     for (const { value } of await reader.next(1_000)) {
       parts.push(COMMA, value!)
       count++

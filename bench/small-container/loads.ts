@@ -257,7 +257,7 @@ function readResponses(socket: net.Socket, heard: Heard): void {
   const head = Buffer.alloc(64)
   let received = 0
   socket.on('data', (chunk: Buffer) => {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const wanted = received < 4 ? 4 : 4 + head.readInt32BE(0)
       const count = Math.min(wanted - received, chunk.length - at)
       if (received < head.length) chunk.copy(head, received, at, at + count)

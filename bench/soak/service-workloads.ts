@@ -216,7 +216,7 @@ export const serviceWorkloads = (hook: Hook, lake: string): Workload[] => [
   }),
   stateless({ name: 'keys at the end', reads: 'accounts', isFinal: true }, async (to) => {
     for (let key = 0; key < 10; key++) {
-      for (let path = `/v1/topics/accounts/keys/${key}?history`; path; ) {
+      for (let path = `/v1/topics/accounts/keys/${key}?history`; path;) {
         const { records, next } = await call('GET', `${to.node.httpUrl}${path}`)
         for (const { value, offset } of records) to.seen(value.id, String(offset))
         path = next

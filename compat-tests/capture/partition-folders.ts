@@ -87,7 +87,7 @@ async function writeTransaction(text: string, committed: boolean): Promise<void>
 /** Returns all records of the log, including those of aborted transactions. */
 async function recordsFrom(topic: string): Promise<Folder['records']> {
   const records: [number, string, string | null][] = []
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const response = await client.fetch({ topic, index: 0, offset }, 0)
     const bytes = Buffer.concat(response.records ?? [])
     if (bytes.length === 0) return records

@@ -83,7 +83,7 @@ function fieldsOf(value: unknown, key: string, path: string): [string, string][]
 function offsetsIn(records: Buffer): string {
   if (records.length > 16 && magicOf(records, 0) < 2) return `format ${magicOf(records, 0)}`
   const offsets: number[] = []
-  for (let rest = records; hasHeader(rest) && sizeOf(rest, 0) <= rest.length; ) {
+  for (let rest = records; hasHeader(rest) && sizeOf(rest, 0) <= rest.length;) {
     offsets.push(baseOffsetOf(rest, 0))
     rest = rest.subarray(sizeOf(rest, 0))
   }

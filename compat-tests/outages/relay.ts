@@ -100,7 +100,7 @@ export class Relay {
     from.on('close', () => queue.run(async () => link.isSilent || to.end()))
     from.on('data', (chunk: Buffer) =>
       queue.run(async () => {
-        for (let at = 0; at < chunk.length && !link.isSilent && !to.destroyed; ) {
+        for (let at = 0; at < chunk.length && !link.isSilent && !to.destroyed;) {
           const isSlow = this.bytesPerSecond < Infinity
           const slice = chunk.subarray(at, isSlow ? at + SLICE_BYTES : undefined)
           at += slice.length

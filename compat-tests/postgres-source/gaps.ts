@@ -190,7 +190,7 @@ export const gapChecks: Checks = {
     const sent = () => pipeline.events.filter(isOfSnapshot).length
     const isDone = () => pipeline.offset !== undefined && !pipeline.offset.offset['snapshot']
     while (!isDone()) {
-      for (const before = sent(); sent() === before && !isDone(); ) await pipeline.step()
+      for (const before = sent(); sent() === before && !isDone();) await pipeline.step()
       await pipeline.sql('delete from t where id = (select max(id) from t)')
       await pipeline.restart()
     }

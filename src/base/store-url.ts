@@ -1,7 +1,6 @@
 /** Where objects are stored. A prefix is empty, or ends with `/`. */
 export type StoreLocation =
-  | { readonly bucket: string; readonly prefix: string }
-  | { readonly folder: string }
+  { readonly bucket: string; readonly prefix: string } | { readonly folder: string }
 
 export const STORE_URL_FORMS = 's3://BUCKET, s3://BUCKET/PREFIX or file:PATH'
 

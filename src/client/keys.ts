@@ -97,7 +97,7 @@ export class KeyReader {
   /** Yields pages until `maxRecords` are read or none are left. The first page may be empty. */
   async *pages(topic: string, key: Buffer, selection: KeySelection): AsyncGenerator<KeyPage> {
     let left = selection.maxRecords
-    for (let next: KeySelection | undefined = selection; next !== undefined && left > 0; ) {
+    for (let next: KeySelection | undefined = selection; next !== undefined && left > 0;) {
       const page: KeyPage = await this.read(topic, key, { ...next, maxRecords: left })
       yield page
       left -= page.records.length

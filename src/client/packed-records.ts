@@ -36,7 +36,7 @@ export class PackedRecords {
   /** Returns the next records, of about this size together, and none at the end. */
   take(sizeBytes: number): ReceivedRecord[] {
     const records: ReceivedRecord[] = []
-    for (let leftBytes = sizeBytes; leftBytes > 0; ) {
+    for (let leftBytes = sizeBytes; leftBytes > 0;) {
       const next = this.#records.next()
       if (next.done) break
       records.push(next.value)

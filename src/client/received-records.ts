@@ -74,7 +74,7 @@ export function recordsFrom(
   const bytes = joined(chunks)
   const toAbort = [...(abortedTransactions ?? [])].sort((a, b) => a.firstOffset - b.firstOffset)
   const aborted = new Set<number>()
-  for (let at = 0; at + LENGTH_PREFIX_BYTES <= bytes.length; ) {
+  for (let at = 0; at + LENGTH_PREFIX_BYTES <= bytes.length;) {
     const end = at + sizeOf(bytes, at)
     // The last batch may be incomplete.
     if (end > bytes.length) break

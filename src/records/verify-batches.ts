@@ -72,7 +72,7 @@ export function haveValidCrcs(bytes: Buffer, start: number, end: number): boolea
   const { copy, view } = scratch()
   const length = bytes.copy(copy, 0, start, end)
   let crc = view.getInt32(CRC)
-  for (let at = sizeOf(copy, 0); at < length; ) {
+  for (let at = sizeOf(copy, 0); at < length;) {
     const size = view.getInt32(at + LENGTH) + LENGTH_PREFIX_BYTES
     view.setInt32(at, ~crc, true)
     crc = view.getInt32(at + CRC)
@@ -99,7 +99,7 @@ export function lastInSequence(
   const view = new DataView(bytes.buffer, bytes.byteOffset, end)
   const epoch = view.getInt32(start + LEADER_EPOCH)
   let expected = lastOffsetOf(bytes, start) + 1
-  for (let last = start; ; ) {
+  for (let last = start; ;) {
     const at = last + view.getInt32(last + LENGTH) + LENGTH_PREFIX_BYTES
     if (at >= end) return last
     const delta = view.getInt32(at + LAST_OFFSET_DELTA)

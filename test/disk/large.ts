@@ -158,7 +158,7 @@ function forgetPages(folder: string): void {
 async function rateFrom(log: Log, from: number): Promise<number> {
   const startMs = performance.now()
   let bytes = 0
-  for (let offset = from; bytes < READ_BYTES; ) {
+  for (let offset = from; bytes < READ_BYTES;) {
     const slice = await log.read(offset, MIB, log.logEndOffset, true)
     if (slice.sizeBytes === 0) break
     bytes += slice.sizeBytes

@@ -63,7 +63,7 @@ describe('a finding is', () => {
 
   test('too much time', async () => {
     const spin = () => {
-      for (const endUs = processorUs() + 60_000; processorUs() < endUs; );
+      for (const endUs = processorUs() + 60_000; processorUs() < endUs;);
     }
     await expect(checking(spin)).rejects.toThrow('over the budget of time')
   })

@@ -69,7 +69,7 @@ export async function blackout(
   if (fault === 'new disks') disk.loseMount('data')
 
   let seen = bad.logger.lines.length
-  for (const down = [...cluster.brokers]; down.length > 0; ) {
+  for (const down = [...cluster.brokers]; down.length > 0;) {
     await world.sleep(random.between(1, random.oneIn(2) ? 50 : MAX_START_GAP_MS))
     const next = down.splice(random.below(down.length), 1)[0]!
     note(`${next.name} starts`)

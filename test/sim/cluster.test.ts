@@ -63,7 +63,7 @@ class Run {
   /** Reads all values of a partition, by offset. */
   async read(index: number): Promise<Map<number, string>> {
     const values = new Map<number, string>()
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const response = await this.client.fetch({ topic: TOPIC, index, offset }, 100)
       expect(response.errorCode).toBe(ErrorCode.NONE)
       const { records, nextPosition } = readBatches(response.records, offset)

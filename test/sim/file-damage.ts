@@ -99,7 +99,7 @@ function committedBatches(broker: SimBroker, partition: Partition) {
   for (const segment of log.scrub.segments()) {
     const file = segment.path('.log')
     const bytes = broker.disk.readWhole(file) ?? Buffer.alloc(0)
-    for (let end = 0; end + HEADER_BYTES <= bytes.length; ) {
+    for (let end = 0; end + HEADER_BYTES <= bytes.length;) {
       const offset = baseOffsetOf(bytes, end)
       end += Math.max(sizeOf(bytes, end), HEADER_BYTES)
       if (offset >= log.localLogStartOffset && offset < highWatermark)

@@ -187,7 +187,7 @@ export class Machines {
     await this.until(() => this.isServed)
     const { log } = this.#leaderOf(ORDERS)!.replicaOf(ORDERS)!
     let values = ''
-    for (let offset = log.logStartOffset, end = log.writtenOffset; offset < end; ) {
+    for (let offset = log.logStartOffset, end = log.writtenOffset; offset < end;) {
       const slice = await this.finish(Promise.resolve(log.read(offset, 1 << 20, end, true)))
       values += valuesIn(Buffer.concat(slice.chunks)).join('')
       offset = Math.max(offset + 1, slice.nextOffset)

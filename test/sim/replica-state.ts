@@ -53,7 +53,7 @@ export function stateOf(batches: Iterable<Buffer>, endOffset: number): string[] 
 function recordsIn(batch: Buffer): Written[] {
   const records: Written[] = []
   const text = (bytes: Buffer | null) => bytes?.toString('latin1').replace(/[^ -~]+/g, '.')
-  for (const cursor = recordsOf(batch, 0, DEFAULT_DECOMPRESSION_LIMITS); cursor.next(); ) {
+  for (const cursor = recordsOf(batch, 0, DEFAULT_DECOMPRESSION_LIMITS); cursor.next();) {
     const offset = baseOffsetOf(batch, 0) + cursor.offsetDelta
     const key = `${text(cursor.key())} (${cursor.key()?.toString('hex')})`
     records.push({ key, offset, value: text(cursor.value()) })

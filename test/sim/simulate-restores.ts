@@ -223,7 +223,7 @@ class RestoreSimulation {
     if (!this.#isSound) this.#restoreSome(random.oneIn(4) ? down : down.slice(0, -1))
     if (this.#hasRestored) this.#promised.clear()
     // A node may miss a whole round.
-    for (const absent = !isLast && random.oneIn(3) ? 1 : 0; down.length > absent; ) {
+    for (const absent = !isLast && random.oneIn(3) ? 1 : 0; down.length > absent;) {
       const isLate = down.length === 1 ? !random.oneIn(4) : random.oneIn(8)
       const lateMs = random.oneIn(40) ? 180_000 : random.between(this.#lateMs / 4, this.#lateMs)
       await world.sleep(isLate ? lateMs : random.between(1, 500))

@@ -221,7 +221,7 @@ it('nodes that run for moments between pauses keep their controller', async () =
     }
     starve()
   }
-  for (const untilMs = world.nowMs + 300_000; world.nowMs < untilMs; ) {
+  for (const untilMs = world.nowMs + 300_000; world.nowMs < untilMs;) {
     await run.pass(5_000)
   }
   expect(run.epoch - epoch).toBeLessThanOrEqual(2)

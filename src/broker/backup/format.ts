@@ -98,7 +98,7 @@ export async function decodeContent(
   const header = isWhole ? headerIn(bytes.toString('utf8', HEADER_AT, end)) : undefined
   if (header === undefined) throw new UnreadableObject(key, 'the checksum of its header is wrong')
   const batches: Buffer[] = []
-  for (let at = end; at < bytes.length; ) {
+  for (let at = end; at < bytes.length;) {
     const sizeBytes = at + HEADER_BYTES > bytes.length ? 0 : sizeOf(bytes, at)
     if (sizeBytes < HEADER_BYTES) throw new UnreadableObject(key, `no batch at byte ${at}`)
     batches.push(bytes.subarray(at, at + sizeBytes))

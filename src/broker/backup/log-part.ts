@@ -163,7 +163,7 @@ export class LogPart implements Part {
   }
 
   async #read(from: number, to: number, latest: LatestRecords, budget: TimeBudget): Promise<void> {
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       this.#requireLeader()
       const { log } = this.partition
       const { chunks, nextOffset } = await log.read(offset, READ_BYTES, to, true)

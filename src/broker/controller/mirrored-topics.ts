@@ -193,7 +193,7 @@ class CopyDraft {
     let left = keys.filter(isPortable)
     if (this.#alter(left, sourceConfigs)) left = []
     // The remaining configs are tried one by one, in rounds: one may be valid only after another.
-    for (let count = -1; count !== left.length; ) {
+    for (let count = -1; count !== left.length;) {
       count = left.length
       left = left.filter((key) => !this.#alter([key], sourceConfigs))
     }

@@ -404,7 +404,7 @@ export class GroupCoordinator {
 
   async #forgetTopics(partition: number, topics: ReadonlySet<string>): Promise<void> {
     const deletedMs = this.#options.clock.now()
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       await this.#topic.runtime.whenActive(partition, FORGET_WAIT_MS)
       more = await this.#topic.runtime.run(partition, (shard) =>
         shard.offsets.forgetTopics(topics, deletedMs),

@@ -33,11 +33,7 @@ import {
 
 /** Records of `__consumer_offsets`. A null value is a tombstone. */
 export type GroupRecord =
-  | OffsetRecord
-  | ClassicGroupRecord
-  | ConsumerRecord
-  | ShareRecord
-  | StreamsRecord
+  OffsetRecord | ClassicGroupRecord | ConsumerRecord | ShareRecord | StreamsRecord
 
 export interface OffsetRecord {
   readonly type: 'offset'

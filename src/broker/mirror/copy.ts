@@ -324,7 +324,7 @@ export function firstGapIn(
 /** Yields the complete batches of a fetch response, whose last batch Kafka may cut off. */
 function* wholeBatches(chunks: readonly Buffer[] | null): Generator<Buffer, undefined> {
   for (const chunk of chunks ?? []) {
-    for (let at = 0; chunk.length - at >= LENGTH_PREFIX_BYTES; ) {
+    for (let at = 0; chunk.length - at >= LENGTH_PREFIX_BYTES;) {
       const size = Math.max(sizeOf(chunk, at), LENGTH_PREFIX_BYTES)
       if (size > chunk.length - at) break
       yield chunk.subarray(at, at + size)

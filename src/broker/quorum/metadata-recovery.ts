@@ -55,7 +55,7 @@ async function hasOtherLeader(options: MetadataRecoveryOptions): Promise<boolean
   const { env, discovery, place, self, guard, isStopped } = options
   const others = place.voters.others(self).map(({ endpoint }) => endpoint)
   const endpoints = [...others, ...place.bootstrap]
-  for (const endMs = env.clock.monotonicMs() + LEADER_WAIT_MS; env.clock.monotonicMs() < endMs; ) {
+  for (const endMs = env.clock.monotonicMs() + LEADER_WAIT_MS; env.clock.monotonicMs() < endMs;) {
     const leads = await Promise.all(endpoints.map((endpoint) => discovery.leadsAt(endpoint)))
     if (isStopped()) throw notController()
     if (leads.includes(true) || guard?.leader !== undefined) return true

@@ -70,11 +70,7 @@ export interface ReceivingRequest extends Pick<FetchRequest, 'replica' | 'epoch'
 }
 
 export type RaftRequest =
-  | VoteRequest
-  | BeginEpochRequest
-  | EndEpochRequest
-  | FetchRequest
-  | ReceivingRequest
+  VoteRequest | BeginEpochRequest | EndEpochRequest | FetchRequest | ReceivingRequest
 
 export interface VoteResponse {
   readonly type: 'vote'

@@ -64,12 +64,7 @@ export interface RaftOptions {
 }
 
 export type RaftRole =
-  | 'unattached'
-  | 'prospective'
-  | 'candidate'
-  | 'leader'
-  | 'follower'
-  | 'resigned'
+  'unattached' | 'prospective' | 'candidate' | 'leader' | 'follower' | 'resigned'
 
 const NOBODY = -1
 /**

@@ -262,7 +262,7 @@ export class Acquirer {
     const times = { nowMs: clock.now(), maxDelayMs: maxDelayMs(source.config) }
     let nextOffset = position
     builder.begin(chunk)
-    for (let start = 0; start < chunk.length && !acquisition.isOver; ) {
+    for (let start = 0; start < chunk.length && !acquisition.isOver;) {
       const end = start + sizeOf(chunk, start)
       const firstOffset = baseOffsetOf(chunk, start)
       const lastOffset = lastOffsetOf(chunk, start)

@@ -92,7 +92,7 @@ export class DeadLetters {
     config: () => GroupConfig,
     isAbandoned: () => boolean,
   ): Promise<void> {
-    for (let { ranges } = dead; ranges.length > 0 && !isAbandoned(); ) {
+    for (let { ranges } = dead; ranges.length > 0 && !isAbandoned();) {
       const [some, others] = split(ranges, RECORDS_PER_BATCH)
       const left = await this.#writeSome({ ...dead, ranges: some }, config, isAbandoned)
       ranges = [...left, ...others]

@@ -217,7 +217,7 @@ export class InFlight {
     this.lookAt(batch, room)
     const { memberId, lockedUntilMs, maxRecords, isStrict } = acquisition
     const acquired: AcquiredRange[] = []
-    for (let offset = batch.firstOffset; !acquisition.isOver; ) {
+    for (let offset = batch.firstOffset; !acquisition.isOver;) {
       const next = this.runs.find(offset, batch.lastOffset, isDeliverable)
       if (next === undefined) break
       const { deliveryCount } = next

@@ -205,7 +205,7 @@ export class SubscribedRecords extends InFlight {
     const { firstOffset, lastOffset } = range
     const { isOrderedByKey, isExactlyOnce } = this.#terms()
     const isOneByOne = settlement.type === 'accept' && (isOrderedByKey || isExactlyOnce)
-    for (let from = firstOffset, to = lastOffset; from <= to; ) {
+    for (let from = firstOffset, to = lastOffset; from <= to;) {
       const offset = isBackwards ? to : from
       const run = this.runs.find(offset, offset, () => true)
       const first = isBackwards ? Math.max(from, run?.first ?? offset) : offset

@@ -70,7 +70,7 @@ export class SubscriptionPicker implements Picker {
     const acquisition = this.#acquisition
     this.#records.lookAt(batch, room)
     const acquired: AcquiredRange[] = []
-    for (let offset = Math.max(batch.firstOffset, this.#firstOffset); !acquisition.isOver; ) {
+    for (let offset = Math.max(batch.firstOffset, this.#firstOffset); !acquisition.isOver;) {
       const run = this.#records.runs().find(offset, batch.lastOffset, this.#isDue)
       if (run === undefined) break
       const { deliveryCount, isBlocked } = run

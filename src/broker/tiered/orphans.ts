@@ -97,7 +97,7 @@ async function isListed(
   manifest: Manifest,
   { baseOffset, id }: ObjectName,
 ): Promise<boolean> {
-  for (let { entries } = manifest; ; ) {
+  for (let { entries } = manifest; ;) {
     const entry = entries.find(({ endOffset }) => endOffset > baseOffset)
     if (entry?.id === id) return true
     if (entry === undefined || entry.level === 0) return false

@@ -97,7 +97,7 @@ export class SegmentListing {
   /** Returns intact segments that follow each other, up to `to` or to the first gap. */
   async find(search: Search): Promise<FoundSegment[]> {
     const found: FoundSegment[] = []
-    for (let offset = search.from; offset < search.to; ) {
+    for (let offset = search.from; offset < search.to;) {
       const next = await this.#continuing(offset, search, found.at(-1))
       if (next === undefined) break
       found.push(next)

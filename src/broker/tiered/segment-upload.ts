@@ -23,7 +23,7 @@ export async function* batchesOf(
   log: Log,
   range: Pick<SealedRange, 'baseOffset' | 'endOffset'>,
 ): AsyncGenerator<Buffer> {
-  for (let offset = range.baseOffset; offset < range.endOffset; ) {
+  for (let offset = range.baseOffset; offset < range.endOffset;) {
     const { chunks, nextOffset } = await log.read(offset, STEP_BYTES, range.endOffset, true)
     if (chunks.length === 0) return
     yield* chunks
@@ -51,7 +51,7 @@ export async function localContent(
 export async function abortsIn(log: Log, from: number, to: number): Promise<AbortedRange[]> {
   if (from < to && log.tiering.segmentsFrom(to - 1).length === 1) await log.tiering.seal()
   const found = new Map<number, AbortedRange>()
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     const range = await log.tiering.sealedRange(offset)
     if (range === undefined) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
     for (const { producerId, firstOffset, lastOffset } of range.aborted) {
@@ -106,7 +106,7 @@ class BatchSource implements ObjectSource {
 
   async read(_position: number, length: number): Promise<Buffer> {
     const part = Buffer.allocUnsafe(length)
-    for (let filled = 0; filled < length; ) {
+    for (let filled = 0; filled < length;) {
       if (this.#rest.length === 0) this.#rest = await this.#next()
       const copied = this.#rest.copy(part, filled)
       this.#rest = this.#rest.subarray(copied)
@@ -120,7 +120,7 @@ class BatchSource implements ObjectSource {
     const next = await this.#batches.next()
     if (next.done) throw changed()
     const chunk = next.value
-    for (let start = 0; start < chunk.length; ) start = this.#addBlock(chunk, start)
+    for (let start = 0; start < chunk.length;) start = this.#addBlock(chunk, start)
     return chunk
   }
 

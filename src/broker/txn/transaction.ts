@@ -12,12 +12,7 @@
  * accepted in filters.
  */
 export type TransactionState =
-  | 'Empty'
-  | 'Ongoing'
-  | 'PrepareCommit'
-  | 'PrepareAbort'
-  | 'CompleteCommit'
-  | 'CompleteAbort'
+  'Empty' | 'Ongoing' | 'PrepareCommit' | 'PrepareAbort' | 'CompleteCommit' | 'CompleteAbort'
 
 /** Names of all states that clients may filter by. */
 export const STATE_NAMES: ReadonlySet<string> = new Set([

@@ -56,7 +56,7 @@ export class ZooKeeperSession {
     const withoutWatch = Buffer.of(0)
     const body = await this.#request(Operation.getChildren, [text('/'), withoutWatch])
     const names: string[] = []
-    for (let at = 4; at + 4 <= body.length; ) {
+    for (let at = 4; at + 4 <= body.length;) {
       const end = at + 4 + body.readUInt32BE(at)
       names.push(body.toString('utf8', at + 4, end))
       at = end

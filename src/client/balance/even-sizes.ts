@@ -28,7 +28,7 @@ export function evenOutSizes<Each extends Item>(
     return changed
   }
   // A swap may also free a rack for two other nodes, so the last pass tries all pairs.
-  for (let changed = pass(() => true); changed.size > 0; ) {
+  for (let changed = pass(() => true); changed.size > 0;) {
     const last = changed
     changed = pass((load) => last.has(load))
     if (changed.size === 0) changed = pass(() => true)

@@ -103,7 +103,7 @@ export class Spread<Each extends Item> {
   /** Moves items until the counts of the nodes are as close as the rules allow. */
   evenOut(): void {
     // A move may unblock a pair of nodes, so each round forgets which pairs were blocked.
-    for (let hasMoved = true; hasMoved; ) {
+    for (let hasMoved = true; hasMoved;) {
       this.#blocked.clear()
       hasMoved = false
       while (this.#moveDirectly()) hasMoved = true

@@ -240,7 +240,7 @@ export class TopicWriter {
 
   async #attempt(queue: PartitionQueue): Promise<void> {
     const { client, epochs, requests, retries, throttled } = this.#means
-    for (queue.identity ??= epochs.take(); queue.identity === undefined; ) {
+    for (queue.identity ??= epochs.take(); queue.identity === undefined;) {
       await inTime(client, epochs.renew())
       queue.identity = epochs.take()
     }

@@ -3,15 +3,7 @@
  * DescribeConfigs.
  */
 export type ValueType =
-  | 'boolean'
-  | 'string'
-  | 'int'
-  | 'short'
-  | 'long'
-  | 'double'
-  | 'list'
-  | 'class'
-  | 'password'
+  'boolean' | 'string' | 'int' | 'short' | 'long' | 'double' | 'list' | 'class' | 'password'
 
 export type Value = string | number | boolean | readonly string[] | null
 

@@ -123,7 +123,7 @@ export class RecordLoads {
       const { marker: found } = await this.#markers.read(topic.name)
       return (found?.producerId === marker.producerId && found.isComplete) || new NotYet('')
     }
-    for (let before = ''; ; ) {
+    for (let before = ''; ;) {
       const ends = loads.map((each) => this.#ends(each.topic.name, each.marker.partitions))
       const now = `${await Promise.all(ends)}`
       if (now === before) return false

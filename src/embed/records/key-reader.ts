@@ -35,7 +35,7 @@ export async function readKey(
   if (node === undefined) return new NotYet(`the leader of ${name}-${partition} does not run`)
   try {
     await node.misplacedKeys.requireNoneOf(leader, key)
-    for (let { fromOffset } = query; records.length < query.maxRecords; ) {
+    for (let { fromOffset } = query; records.length < query.maxRecords;) {
       const maxRecords = query.maxRecords - records.length
       const page = await readCommittedKey(leader, { ...query, maxRecords, fromOffset })
       for (const { offset, timestampMs: timestamp, value, headers } of page.records) {

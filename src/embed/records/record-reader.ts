@@ -94,7 +94,7 @@ export class RecordReader {
     const open = stableOffset < end ? openTransactions(replica) : []
     if (end < endOffset) found.hidesTransactions = true
     try {
-      for (let offset = Math.max(startOffset, log.logStartOffset); offset < end; ) {
+      for (let offset = Math.max(startOffset, log.logStartOffset); offset < end;) {
         if (records.length >= limit) break
         const { bytes, aborted } = await readBatches(replica, offset, end, readCommitted)
         const skip = new AbortedRanges([...aborted, ...open])

@@ -11,7 +11,7 @@ export async function stopInOrder(id: string): Promise<{ exitCode: number; error
   await client.stop(container, { timeout: STOP_MS })
   const log = await container.logs({ stderr: true, follow: false })
   const parts: Buffer[] = []
-  for (let at = 0; at + HEADER_BYTES <= log.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= log.length;) {
     const start = at + HEADER_BYTES
     at = start + log.readUInt32BE(start - 4)
     parts.push(log.subarray(start, at))

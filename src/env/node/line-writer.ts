@@ -53,7 +53,7 @@ export class LineWriter {
     // Gives the write in flight, which runs on another thread, time to finish first.
     if (this.#isWriting) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, IN_FLIGHT_MS)
     const bytes = Buffer.from(this.#take())
-    for (let written = 0; written < bytes.length; ) {
+    for (let written = 0; written < bytes.length;) {
       try {
         written += writeSync(this.#descriptor, bytes, written)
       } catch (error) {

@@ -135,7 +135,7 @@ export class OwnerLevels {
     const { key, ownerLevel } = receiver
     const hasLevel = ownerLevel !== undefined
     const value = hasLevel ? Buffer.from(`1 ${this.#nodeId} ${ownerLevel} ${id}`) : null
-    for (let hasWaited = false; ; ) {
+    for (let hasWaited = false; ;) {
       const topic = await this.#caughtUp()
       const claim = this.#claims.get(key)
       if (claim === undefined && !hasLevel) return

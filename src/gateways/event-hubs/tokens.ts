@@ -86,7 +86,7 @@ export class Tokens {
   }
 
   #userFor(path: string, hub: string): EndUser {
-    for (let scope = path; ; ) {
+    for (let scope = path; ;) {
       for (const key of [keyOf(scope, scope && hub), keyOf(scope)]) {
         const token = this.#tokens.get(key)
         if (token !== undefined && this.#opens(token, hub)) return token.user

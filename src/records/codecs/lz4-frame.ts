@@ -52,7 +52,7 @@ export function forEachBlock(
   { flags, blocksStart }: Lz4Frame,
   visit: (start: number, end: number, isStored: boolean) => void,
 ): number {
-  for (let at = blocksStart; ; ) {
+  for (let at = blocksStart; ;) {
     const length = bytes.readUInt32LE(at)
     if (length === 0) return at + 4
     const end = at + 4 + (length % STORED)

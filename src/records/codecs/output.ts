@@ -44,7 +44,7 @@ export class Output {
   #putLongMatch(distance: number, out: number, length: number): void {
     const start = out - distance
     // Each copy doubles what can be copied next.
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const step = Math.min(distance + done, length - done)
       this.bytes.copyWithin(out + done, start, start + step)
       done += step

@@ -106,7 +106,7 @@ function forEachBlock(bytes: Buffer, visit: VisitBlock): void {
     visitBlock(bytes, 0, bytes.length, visit)
     return
   }
-  for (let at = XERIAL_HEADER_BYTES; at < bytes.length; ) {
+  for (let at = XERIAL_HEADER_BYTES; at < bytes.length;) {
     const length = at + 4 <= bytes.length ? bytes.readInt32BE(at) : -1
     if (length < 1 || at + 4 + length > bytes.length) throw new CodecError('snappy: broken framing')
     visitBlock(bytes, at + 4, at + 4 + length, visit)

@@ -74,7 +74,7 @@ function dataFrame(bytes: Buffer, start: number): ZstdFrame {
   const contentBytes = sizeBytes === 0 ? undefined : contentSize(bytes, sizeAt, sizeBytes)
   let at = sizeAt + sizeBytes
   let decompressedBound = 0
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const header = bytes.readUIntLE(at, 3)
     last = (header & 1) !== 0
     const type = (header >> 1) & 3

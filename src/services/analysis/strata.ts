@@ -29,7 +29,7 @@ export function strataOf(
   const strata: OffsetRange[][] = Array.from({ length: count }, () => [])
   let [index, passed] = [0, 0]
   for (const { partition, start: first, end: last } of ranges) {
-    for (let start = first; start < last; ) {
+    for (let start = first; start < last;) {
       while (cutAfter(index) <= passed) index++
       const end = Math.min(last, start + cutAfter(index) - passed)
       strata[index]?.push({ partition, start, end })

@@ -110,7 +110,7 @@ async function* partsOf(
       if (records.length > 0) begun = rest.partition
       if (ending !== undefined) throw ending
       authorize(user, 'READ', 'TOPIC', name)
-      for (let quota = quotaOf(request); !hasLeft && quota?.fetched(sizeOf(records)) === false; ) {
+      for (let quota = quotaOf(request); !hasLeft && quota?.fetched(sizeOf(records)) === false;) {
         await pause(clock, Math.max(MIN_PAUSE_MS, Math.min(quota.throttleMs, 1_000)))
         quota = quotaOf(request)
       }

@@ -113,7 +113,7 @@ function* compact(json: string): Steps<string> {
   let compacted = ''
   let start = 0
   let isInString = false
-  for (let at = 0; at < json.length; ) {
+  for (let at = 0; at < json.length;) {
     for (const limit = Math.min(json.length, at + STEP_LENGTH); at < limit; at++) {
       if (json[at] === '\\') at++
       else if (json[at] === '"') isInString = !isInString

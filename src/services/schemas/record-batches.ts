@@ -47,7 +47,7 @@ export class RecordBatches<Item, Result> {
     for (const [schema, records] of bySchema) {
       bySchema.delete(schema)
       try {
-        for (let at = 0; at < records.length; ) {
+        for (let at = 0; at < records.length;) {
           const results = await this.#convert(schema, batchAt(records, at), client)
           for (const result of results) records[at++]?.resolve(result)
         }

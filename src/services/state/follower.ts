@@ -218,7 +218,7 @@ export class Follower {
     reader.assign(this.#offsets.map((offset, partition) => ({ topic, partition, offset })))
     try {
       // Removed or aborted records move the position without ending a wait, so the first is short.
-      for (let waitMs = 100; this.#reader === reader; ) {
+      for (let waitMs = 100; this.#reader === reader;) {
         const records = await reader.next(waitMs)
         if (this.#reader === reader && records.length > 0) await this.#followed.apply(records)
         if (this.#reader !== reader) return

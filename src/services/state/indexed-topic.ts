@@ -105,7 +105,7 @@ export class IndexedTopic {
     const doubt = { mayBeStored: false }
     // The value is encrypted only once, so that `#find` can recognize any attempt by its bytes.
     const encrypted = this.#cipher.encrypt(change)
-    for (let result: Place | 'conflict' | undefined; ; ) {
+    for (let result: Place | 'conflict' | undefined; ;) {
       try {
         result ??= await this.#tryToReplace(encrypted, doubt)
         if (result === 'conflict') {

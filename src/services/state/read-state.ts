@@ -80,7 +80,7 @@ export async function* readState(
   })
   reader.assign([{ topic, partition, offset: start, endOffset: end }])
   try {
-    for (let [reached, movedMs] = [start, clock.monotonicMs()]; !reader.isAtEnd; ) {
+    for (let [reached, movedMs] = [start, clock.monotonicMs()]; !reader.isAtEnd;) {
       const records = await reader.next(WAIT_MS)
       if (lost !== undefined) throw lost
       if (records.length > 0) yield records

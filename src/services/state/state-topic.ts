@@ -245,7 +245,7 @@ export class StateTopic {
    */
   async #read(): Promise<void> {
     const { client } = this.#options
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       isDone = await client.withRetries(() =>
         this.#tryToRead().catch((error: unknown) => {
           if (!(error instanceof BrokerError)) throw error

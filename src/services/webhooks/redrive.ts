@@ -81,7 +81,7 @@ class Run {
 
   /** Sends these dead letters again. Resolves to false if the redrive was stopped. */
   async #sendAll(records: readonly ReceivedRecord[]): Promise<boolean> {
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       const count = this.#sender.subscription.concurrency * LETTERS_PER_REQUEST
       const some = records.slice(at, at + count)
       const letters = some.flatMap((record) => readDeadLetter(this.#subscription, record) ?? [])

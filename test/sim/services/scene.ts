@@ -95,7 +95,7 @@ export class ServiceScene {
   async valuesOf(topic: string, partitionCount: number): Promise<string[] | undefined> {
     const values: string[] = []
     for (let index = 0; index < partitionCount; index++) {
-      for (let offset = 0, end = 1; offset < end; ) {
+      for (let offset = 0, end = 1; offset < end;) {
         const response = await this.kafka.fetch({ topic, index, offset }, 0).catch((error) => {
           if (!(error instanceof ResponseLost)) throw error
         })

@@ -99,7 +99,7 @@ export async function simulateServices(options: ServicesOptions): Promise<Servic
   }
 
   const strikeAgainAndAgain = async () => {
-    for (const untilMs = world.nowMs + durationMs; ; ) {
+    for (const untilMs = world.nowMs + durationMs; ;) {
       await world.sleep(random.between(200, 2_000))
       if (world.nowMs >= untilMs) return
       await strike(bug?.fault ?? [random.pick(BLOWS), random.pick([1, 1, 1, 2, 3])])

@@ -57,7 +57,7 @@ export class Recreator {
 
   async #verify(partition: Partition, acked: ReadonlyMap<number, string>): Promise<void> {
     const end = Math.max(-1, ...acked.keys()) + 1
-    for (let offset = 0; offset < end; ) {
+    for (let offset = 0; offset < end;) {
       const { records, nextPosition } = await this.#untilKnown(async () => {
         const response = await this.#client.fetch({ ...partition, offset }, 100)
         if (response.errorCode !== ErrorCode.NONE) return undefined

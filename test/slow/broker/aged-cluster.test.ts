@@ -15,7 +15,7 @@ describe('the offsets of a group', () => {
       const client = run.clientOf(leader)
       let committedOffset = 0
       const commit = async (count: number) => {
-        for (const end = committedOffset + count; committedOffset < end; ) {
+        for (const end = committedOffset + count; committedOffset < end;) {
           committedOffset++
           const offset = { committedOffset, committedMetadata: 'm'.repeat(4_000) }
           const partitions = PARTITIONS.map(({ index }) => ({ partitionIndex: index, ...offset }))

@@ -46,7 +46,7 @@ export async function readAll(
   const refused: number[] = []
   const endOffset = await offsetAt(client, topic, -1, regainLead)
   const startOffset = await offsetAt(client, topic, -2, regainLead)
-  for (let offset = startOffset; offset < endOffset; ) {
+  for (let offset = startOffset; offset < endOffset;) {
     const partitions = [{ partition: 0, fetchOffset: offset, partitionMaxBytes: 1 << 20 }]
     offset = await patiently(`offset ${offset} of ${topic}`, async () => {
       const { responses } = await client.send('Fetch', 11, {

@@ -63,7 +63,7 @@ describe('reading by key', () => {
     const records = [0, 1, 2, 3, 4].map((value) => ({ key: 'a/b', value }))
     await gateway.broker.produce(topic, records)
     const values: unknown[] = []
-    for (let next = `/v1/topics/${topic}/keys/a%2Fb?history&limit=2${query}`; next !== null; ) {
+    for (let next = `/v1/topics/${topic}/keys/a%2Fb?history&limit=2${query}`; next !== null;) {
       const answer = await gateway.call('GET', next)
       expectDescribed('GET', KEY_PATH, answer)
       const page = JSON.parse(answer.text)

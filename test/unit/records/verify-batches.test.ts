@@ -17,7 +17,7 @@ function flipBit(bytes: Buffer, bit: number): void {
 
 /** Returns how far `step` gets through whole batches. */
 function reachedBy(bytes: Buffer, step: (at: number) => number): number {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const size = sizeOf(bytes, at)
     const next = size >= HEADER_BYTES && at + size <= bytes.length ? step(at) : at
     if (next === at) return at

@@ -33,12 +33,7 @@ import type { CurrentAssignment, MemberState } from './reconciliation.ts'
 
 /** Records of consumer groups in `__consumer_offsets` (KIP-848). A null value is a tombstone. */
 export type ConsumerRecord =
-  | GroupEpochRecord
-  | MemberRecord
-  | TargetEpochRecord
-  | TargetRecord
-  | CurrentRecord
-  | PatternRecord
+  GroupEpochRecord | MemberRecord | TargetEpochRecord | TargetRecord | CurrentRecord | PatternRecord
 
 export interface GroupEpochRecord {
   readonly type: 'group epoch'

@@ -100,7 +100,7 @@ export class TopicPatterns {
     let [next, chargedMs] = [0, 0]
     const step = () => {
       const startMs = this.#clock.monotonicMs()
-      for (let nowMs = startMs; next < names.length && nowMs - startMs < STEP_MS / 2; ) {
+      for (let nowMs = startMs; next < names.length && nowMs - startMs < STEP_MS / 2;) {
         const [name, beforeMs] = [names[next++]!, nowMs]
         if (pattern.matches(name)) topics.push(name)
         nowMs = this.#clock.monotonicMs()

@@ -168,7 +168,7 @@ function assignToUnequals(shares: readonly Share[], free: FreePartitions): void 
     fillUp(readers, topicId, [...free.ofTopic(topicId)])
   }
   const owners = ownersByTopic(shares)
-  for (let anyMoved = true; anyMoved; ) {
+  for (let anyMoved = true; anyMoved;) {
     anyMoved = false
     for (const [topicId, readers] of fewestFirst) {
       if (level(readers, owners.get(topicId), topicId)) anyMoved = true

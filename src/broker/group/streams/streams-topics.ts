@@ -158,7 +158,7 @@ class PartitionCounts {
       ),
     )
     const undecided = () => [...repartitioned].filter((name) => !this.#decided.has(name))
-    for (let left = undecided(); left.length > 0; ) {
+    for (let left = undecided(); left.length > 0;) {
       for (const subtopology of this.#subtopologies) {
         const counts = sourcesOf(subtopology).flatMap(
           (name) =>

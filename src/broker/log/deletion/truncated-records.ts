@@ -121,7 +121,7 @@ export class TruncatedRecords {
 }
 
 async function* intactBatches(log: Log, fromOffset: number): AsyncGenerator<Buffer> {
-  for (let offset = Math.max(fromOffset, log.localLogStartOffset); offset < log.writtenOffset; ) {
+  for (let offset = Math.max(fromOffset, log.localLogStartOffset); offset < log.writtenOffset;) {
     try {
       const slice = await log.scrub.readAroundDamage(offset, READ_BYTES, log.writtenOffset)
       if (slice.sizeBytes === 0) return

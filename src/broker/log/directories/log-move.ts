@@ -87,7 +87,7 @@ export class LogMove {
     try {
       this.#throwIfStopped()
       this.#future = await this.#openFuture()
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         await this.#copy(NEARLY_BYTES)
         if (source.keyIndex !== undefined) await this.#copyKeyIndex()
         isDone = await this.#switch()
@@ -194,7 +194,7 @@ export class LogMove {
   }
 
   async #take(future: Log, chunk: Buffer): Promise<void> {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const batch = chunk.subarray(at, at + sizeOf(chunk, at))
       const isEmpty = future.localLogStartOffset === future.logEndOffset
       // The log start offset is inside this batch.

@@ -27,7 +27,7 @@ export async function copyParts(
       if (part.sizeBytes === 0) continue
       const source = disk.open(part.path, 'read')
       try {
-        for (let done = 0; done < part.sizeBytes; ) {
+        for (let done = 0; done < part.sizeBytes;) {
           const chunk = Buffer.alloc(Math.min(COPY_BYTES, part.sizeBytes - done))
           await source.read(chunk, part.position + done)
           await target.write([chunk], written)

@@ -73,7 +73,7 @@ export function forecastReplay(
   const endOffset = missing.find(({ from }) => from >= knownEnd)?.from ?? knownEnd
   const restored: OffsetRange[] = []
   const stranded: OffsetRange[] = []
-  for (let holeAt = 0, runAt = 0; ; ) {
+  for (let holeAt = 0, runAt = 0; ;) {
     const hole = holes[holeAt]
     const run = runs[runAt]
     if (hole === undefined || run === undefined) break

@@ -388,7 +388,7 @@ async function checkKeyIndex(disk: Disk, path: string): Promise<Finding[]> {
     try {
       const summary = await readSummary(file)
       readSample(file, summary)
-      for (const scanner = new RunScanner(file, summary); await scanner.next(); );
+      for (const scanner = new RunScanner(file, summary); await scanner.next(););
     } catch (error) {
       if (!(error instanceof DamagedRun)) throw error
       const text = `the file of the key index is unusable: ${error.reason}`

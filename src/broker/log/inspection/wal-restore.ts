@@ -191,7 +191,7 @@ async function fill(
 /** Returns the first filling whose hole ends after `offset`. */
 function fillingFor(fillings: readonly HoleWriter[], offset: number): HoleWriter | undefined {
   let low = 0
-  for (let high = fillings.length; low < high; ) {
+  for (let high = fillings.length; low < high;) {
     const middle = (low + high) >>> 1
     if (fillings[middle]!.hole.to <= offset) low = middle + 1
     else high = middle

@@ -67,7 +67,7 @@ export class CatchUp {
   /** Reads the log, and calls `done` once all is indexed. May be run again after a failure. */
   async run(done: () => void): Promise<void> {
     const { context, log, throwIfStopped, isBacklogged, add } = this.#options
-    for (let goal = log.writtenOffset; ; ) {
+    for (let goal = log.writtenOffset; ;) {
       throwIfStopped()
       if (this.#offset < log.logStartOffset) throw new OutdatedRuns('retention has passed it')
       if (this.#tail === undefined && this.#offset >= goal) {

@@ -47,7 +47,7 @@ async function copyFile(
   const target = disk.open(`${path}.tmp`, 'create')
   try {
     const part = Buffer.allocUnsafe(Math.min(COPY_BYTES, source.sizeBytes()))
-    for (let position = 0; ; ) {
+    for (let position = 0; ;) {
       const filled = await source.read(part, position)
       if (filled === 0) break
       await target.write([part.subarray(0, filled)], position)

@@ -172,7 +172,7 @@ interface Candidate {
  * over.
  */
 export function runsToMerge<Run extends Candidate>(runs: readonly Run[]): Run[] | undefined {
-  for (let start = 0; runs.length - start >= MERGED_AT_ONCE; ) {
+  for (let start = 0; runs.length - start >= MERGED_AT_ONCE;) {
     const sizes = runs.slice(start).map(({ count }) => Math.max(count, MIN_COUNT))
     const largest = sizes.reduce((a, b) => Math.max(a, b))
     const end = start + sizes.findLastIndex((size) => size * SIMILAR > largest) + 1

@@ -25,7 +25,7 @@ export async function writeMemtable(table: Memtable, output: Output): Promise<vo
 
 /** Merges neighbouring runs, given oldest first. */
 export async function writeMerged(runs: readonly RunScanner[], output: Output): Promise<void> {
-  for (let inputs = runs; inputs.length > 0; ) {
+  for (let inputs = runs; inputs.length > 0;) {
     const left: RunScanner[] = []
     for (const input of inputs) if (input.at < input.end || (await input.next())) left.push(input)
     inputs = left

@@ -37,7 +37,7 @@ export function readStoredBatch(reader: StoredBatchReader, bytes: Buffer, at: nu
   const records = recordsOrDefect(bytes, at, limits)
   const lastDelta = lastOffsetDeltaOf(bytes, at)
   // Records with wrong offsets are skipped: a compressed batch may have been stored unchecked.
-  for (let before = -1; records.next(); ) {
+  for (let before = -1; records.next();) {
     const { keyStart, keyEnd, offsetDelta } = records
     if (keyStart < 0 || offsetDelta <= before || offsetDelta > lastDelta) continue
     if (partitionCount > 1 && !isMisplaced) {

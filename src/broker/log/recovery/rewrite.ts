@@ -8,7 +8,7 @@ const REWRITE_BYTES = 1024 * 1024
  */
 export async function rewrite(file: DiskFile, start: number, end: number): Promise<void> {
   const window = Buffer.allocUnsafe(Math.min(REWRITE_BYTES, Math.max(0, end - start)))
-  for (let position = start; position < end; ) {
+  for (let position = start; position < end;) {
     const filled = await file.read(window.subarray(0, end - position), position)
     if (filled === 0) break
     await file.write([window.subarray(0, filled)], position)

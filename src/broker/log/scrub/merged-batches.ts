@@ -27,7 +27,7 @@ export interface Merge extends OffsetRange {
 export async function* mergedBatches(merge: Merge): AsyncGenerator<readonly Buffer[]> {
   const { parts, readLeader, prefersLeader, from, to } = merge
   const isPreferred = ({ isCertain }: IntactPart) => isCertain && !prefersLeader
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     const own = parts.find((part) => part.from <= offset && offset < part.to)
     const fetched = own !== undefined && isPreferred(own) ? [] : await readLeader(offset)
     if (fetched.length > 0) {
@@ -50,7 +50,7 @@ export async function* mergedBatches(merge: Merge): AsyncGenerator<readonly Buff
 async function* ownBatches(merge: Merge, part: IntactPart, offset: number) {
   // Batches below the log start stay, since the state of the producers is replayed from them.
   const first = offset === merge.from ? 0 : offset
-  for (let { start, end } = part; start < end; ) {
+  for (let { start, end } = part; start < end;) {
     const { batches, position } = await readIntact(merge.file, { start, end }, first, COPY_BYTES)
     if (position === start) throw new KafkaError(ErrorCode.CORRUPT_MESSAGE, 'the damage has grown')
     yield inside(merge, batches, offset)

@@ -26,11 +26,7 @@ export const HEALED_SUFFIX = '.part.tmp'
 /** The suffix of a deleted segment's files: `.1.deleted`, `.2.deleted` and so on. */
 export type DeletedStage = `.${number}${typeof DELETED_SUFFIX}`
 export type SegmentStage =
-  | ''
-  | DeletedStage
-  | typeof CLEANED_SUFFIX
-  | typeof SWAP_SUFFIX
-  | typeof HEALED_SUFFIX
+  '' | DeletedStage | typeof CLEANED_SUFFIX | typeof SWAP_SUFFIX | typeof HEALED_SUFFIX
 
 const OFFSET_DIGITS = 20
 

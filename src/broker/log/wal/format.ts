@@ -175,7 +175,7 @@ export function decodeFrame(frame: Buffer): FrameContent | undefined {
   const entries: WalEntry[] = []
   const folders: WalFolder[] = []
   let unsyncedFrom: number | undefined
-  for (let at = FRAME_HEADER_BYTES; at < frame.length; ) {
+  for (let at = FRAME_HEADER_BYTES; at < frame.length;) {
     const start = at + ENTRY_HEADER_BYTES
     if (start > frame.length) return undefined
     const end = start + frame.readUInt32BE(start - 4)
@@ -193,7 +193,7 @@ export function decodeFrame(frame: Buffer): FrameContent | undefined {
 }
 
 export function* batchesOf(batches: Buffer): Generator<Buffer> {
-  for (let at = 0; at + BATCH_HEADER_BYTES <= batches.length; ) {
+  for (let at = 0; at + BATCH_HEADER_BYTES <= batches.length;) {
     const batch = batches.subarray(at, at + Math.max(BATCH_HEADER_BYTES, sizeOf(batches, at)))
     yield batch
     at += batch.length

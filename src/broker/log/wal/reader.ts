@@ -124,7 +124,7 @@ async function* validFrames(disk: Disk, found: FoundWalFile): AsyncGenerator<Val
   const file = disk.open(path, 'read')
   try {
     const window = new Window(file, sizeBytes)
-    for (let position = PAGE_BYTES; position < sizeBytes; ) {
+    for (let position = PAGE_BYTES; position < sizeBytes;) {
       const page = window.held(position, PAGE_BYTES) ?? (await window.read(position, PAGE_BYTES))
       const length = frameLengthAt(page, 0, header.salt)
       const frame =

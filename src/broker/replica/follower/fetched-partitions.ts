@@ -138,7 +138,7 @@ export class FetchedPartitions {
     // Batches that exceed this budget for decompression are left, and fetched again.
     const workEnd = codecWork() + CODEC_WORK_PER_TURN
     for (const chunk of records ?? []) {
-      for (let at = 0; at < chunk.length && codecWork() <= workEnd; ) {
+      for (let at = 0; at < chunk.length && codecWork() <= workEnd;) {
         const size = Math.min(Math.max(sizeOf(chunk, at), 1), chunk.length - at)
         const batch = chunk.subarray(at, at + size)
         if (this.#beginsBefore(partition, batch)) {

@@ -126,7 +126,7 @@ export class FollowerHealing {
   /** Returns the end of the history that both logs share, or -1 if the leader has deleted it. */
   async #sharedEnd(followed: FollowedPartition): Promise<number> {
     const { log } = followed.partition
-    for (let offset = log.logEndOffset; offset > log.localLogStartOffset; ) {
+    for (let offset = log.logEndOffset; offset > log.localLogStartOffset;) {
       const epoch = log.epochAt(offset - 1)
       const { errorCode, divergingEpoch } = await this.#fetch(followed, offset, epoch)
       if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) break
@@ -191,7 +191,7 @@ function isUnreadable(errorCode: number): boolean {
 /** Returns the batches up to the first one that is damaged. */
 function intactBatches(bytes: Buffer): Buffer[] {
   const batches: Buffer[] = []
-  for (let at = 0; at + HEADER_BYTES <= bytes.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= bytes.length;) {
     const batch = bytes.subarray(at, at + sizeOf(bytes, at))
     if (damageOf(batch) !== undefined) break
     batches.push(batch)

@@ -121,7 +121,7 @@ export class Range implements Cached {
     const budget = new ByteBudget(remoteLog.bucket.clock.scheduler)
     const blocks: Block[] = []
     let at = 0
-    for (let next = firstBlockFrom(index.blocks, this.baseOffset); at < sizeBytes; ) {
+    for (let next = firstBlockFrom(index.blocks, this.baseOffset); at < sizeBytes;) {
       const block = index.blocks[next++]!
       const turn = budget.take(block.sizeBytes)
       if (turn !== undefined) await turn

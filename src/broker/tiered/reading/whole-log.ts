@@ -56,7 +56,7 @@ export async function readWhole(
   { offset, maxBytes, upperOffset }: { offset: number; maxBytes: number; upperOffset: number },
   readCommitted: boolean,
 ): Promise<WholeSlice> {
-  for (let from = offset; ; ) {
+  for (let from = offset; ;) {
     const { log } = source
     if (isRemote(log, from)) {
       const wanted = { offset: from, upperOffset, maxBytes, maxFirstBytes: Infinity }

@@ -31,7 +31,7 @@ export interface Piece {
 /** Splits a file into batches with a valid checksum, and the damaged bytes between them. */
 export function piecesOf(file: Buffer): Piece[] {
   const pieces: Piece[] = []
-  for (let at = 0; at < file.length; ) {
+  for (let at = 0; at < file.length;) {
     const isBatch = isBatchAt(file, at)
     let end = at + (isBatch ? sizeOf(file, at) : 1)
     while (!isBatch && end < file.length && !isBatchAt(file, end)) end++

@@ -66,7 +66,7 @@ export function idOf(tag: string, offsets: readonly number[]): string {
   const maxBytes = (offsets.length + 1) * MAX_VARINT_BYTES
   if (scratch.length < maxBytes) scratch = Buffer.alloc(maxBytes)
   let end = writeVarint(0, offsets.length)
-  for (let at = 0, previous = 0; at < offsets.length; ) {
+  for (let at = 0, previous = 0; at < offsets.length;) {
     const offset = offsets[at++] ?? 0
     const difference = offset - previous
     previous = offset

@@ -96,7 +96,7 @@ export class Feed implements Task {
     const { scheduler, clock } = this.#context
     const offsets = [...this.#head.offsets]
     const pages: Page[] = []
-    for (let bytes = 0; bytes < PAGE_BYTES / 2; ) {
+    for (let bytes = 0; bytes < PAGE_BYTES / 2;) {
       const page = this.#nextPage()
       if (page === undefined) break
       // This page is stale. After a change of leader, both the old and the new one may answer.

@@ -83,7 +83,7 @@ export class TopicTree<Value> {
     const found: Value[] = []
     const nodes = [this.#root]
     let first = 0
-    for (let start = 0; start <= topic.length && first < nodes.length; ) {
+    for (let start = 0; start <= topic.length && first < nodes.length;) {
       const slash = topic.indexOf('/', start)
       const end = slash < 0 ? topic.length : slash
       const level = hashable(topic.slice(start, end))

@@ -105,7 +105,7 @@ export class Checkpoints {
 
   async #run(): Promise<void> {
     this.#isRunning = true
-    for (let goesOn = true; goesOn; ) {
+    for (let goesOn = true; goesOn;) {
       await pause(this.clock, INTERVAL_MS)
       if (this.#isClosed) return
       const wantsAnother = this.onRound?.() ?? false

@@ -160,7 +160,7 @@ export class RetainedSearch {
 
   async #read(round: Round, source: Partition): Promise<void> {
     const { topic, topicId, partition, leader } = source
-    for (let offset = offsetIn(round.from, source); offset < offsetIn(round.ends, source); ) {
+    for (let offset = offsetIn(round.from, source); offset < offsetIn(round.ends, source);) {
       const position = { topic, topicId, partition, offset }
       const [fetched] = await fetchFrom(this.#client, leader, [position], FETCH)
       if (fetched === undefined) continue

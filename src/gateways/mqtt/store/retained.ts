@@ -104,7 +104,7 @@ export class Retained {
   /** Like `put`, but as a conditional write that is retried as long as `isWanted` holds. */
   async putWhile(message: RecordMessage, isWanted: () => boolean, run = this.#run): Promise<void> {
     const { topic } = message
-    for (let told: number | undefined; isWanted(); ) {
+    for (let told: number | undefined; isWanted();) {
       const expected = told ?? this.#tree.get(topic)?.offset ?? NO_RECORD
       try {
         return await this.#append(

@@ -33,7 +33,7 @@ export async function acquireNow(
   const leaders = [...routes.byLeader]
   leaders.push(...leaders.splice(0, client.world.random.below(leaders.length)))
   for (const [leader, partitions] of leaders) {
-    for (let extra = 0; messages.length < count && bytes < MAX_BYTES && !isOver(); ) {
+    for (let extra = 0; messages.length < count && bytes < MAX_BYTES && !isOver();) {
       const maxRecords = Math.min(MAX_MESSAGES, count - messages.length + extra)
       const pull = { maxRecords, maxBytes: MAX_BYTES - bytes, ...terms }
       try {

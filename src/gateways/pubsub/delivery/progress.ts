@@ -133,7 +133,7 @@ async function firstTimestampMs(
   leader: number,
   from: FetchPosition,
 ): Promise<number> {
-  for (let { offset } = from; ; ) {
+  for (let { offset } = from; ;) {
     const [fetched] = await fetchFrom(client, leader, [{ ...from, offset }], PEEK)
     if (fetched === undefined) continue
     if ('error' in fetched) throw fetched.error

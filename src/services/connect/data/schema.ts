@@ -2,15 +2,7 @@
 import type { ExactJson } from '../../../base/json/exact-json.ts'
 
 export type PrimitiveType =
-  | 'int8'
-  | 'int16'
-  | 'int32'
-  | 'int64'
-  | 'float32'
-  | 'float64'
-  | 'boolean'
-  | 'string'
-  | 'bytes'
+  'int8' | 'int16' | 'int32' | 'int64' | 'float32' | 'float64' | 'boolean' | 'string' | 'bytes'
 
 interface Annotations {
   readonly isOptional: boolean

@@ -89,13 +89,7 @@ export interface SourceTask {
  *     cut          it has lost its start, so its readers may have rows that it lacks
  */
 export type TopicObstacle =
-  | 'transformed'
-  | 'denied'
-  | 'foreign'
-  | 'mixed'
-  | 'rekeyed'
-  | 'moved'
-  | 'cut'
+  'transformed' | 'denied' | 'foreign' | 'mixed' | 'rekeyed' | 'moved' | 'cut'
 
 /** A table whose topic is searched for stale keys: those of rows that the table no longer has. */
 export interface KeySearch {

@@ -42,8 +42,7 @@ export type Constant =
   | { readonly kind: 'string'; readonly bytes: Uint8Array }
 
 export type OptionValue =
-  | Constant
-  | { readonly kind: 'message'; readonly fields: readonly Option[] }
+  Constant | { readonly kind: 'message'; readonly fields: readonly Option[] }
 
 /**
  * A field of an options message, as in the text format: the name of an extension is in square

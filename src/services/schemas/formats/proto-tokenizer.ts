@@ -121,7 +121,7 @@ export class Tokenizer {
 
   #afterLayout(start: number): number {
     const text = this.#text
-    for (let at = start; ; ) {
+    for (let at = start; ;) {
       at = this.#after(this.#isLenient ? ANY_SPACE : SPACE, at)
       if (text.startsWith('//', at)) at = this.#after(REST_OF_LINE, at)
       else if (text.startsWith('/*', at)) {

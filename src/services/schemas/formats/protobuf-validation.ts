@@ -108,7 +108,7 @@ class ProtobufCheck {
       if (typeName === 'string' && isProto3) requireUtf8(this.#bytes, this.#at, last)
       this.#at = last
     } else if (wireType === own) this.#scalar(field, own, end)
-    else for (const last = this.#endOfValue(end); this.#at < last; ) this.#scalar(field, own, last)
+    else for (const last = this.#endOfValue(end); this.#at < last;) this.#scalar(field, own, last)
   }
 
   #scalar({ type, number }: Field, wireType: WireType, end: number): void {

@@ -29,7 +29,7 @@ export class JsonWords {
   string(bytes: Buffer, start: number): number {
     const end = bytes.length
     let bits = this.bits
-    for (let at = start + 1; at < end; ) {
+    for (let at = start + 1; at < end;) {
       const byte = bytes[at++]!
       if (byte === QUOTE) {
         this.bits = bits

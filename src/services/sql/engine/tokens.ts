@@ -20,7 +20,7 @@ const DOLLARS = /\$(?:[A-Za-z_\u0080-\uffff][\w\u0080-\uffff]*)?\$/y
  */
 export function tokensOf(sql: string): Token[] {
   const tokens: Token[] = []
-  for (let start = 0; start < sql.length; ) {
+  for (let start = 0; start < sql.length;) {
     const [kind, end] = tokenAt(sql, start)
     const written = sql.slice(start, end)
     if (end === undefined)

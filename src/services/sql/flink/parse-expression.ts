@@ -228,7 +228,7 @@ export abstract class ExpressionParser extends TokenReader {
     const side = name === 'trim' && this.oneOf(['both', 'leading', 'trailing'])
     if (side) this.takes('from')
     const isEmpty = this.takes('*') || this.sees(')')
-    for (let separator = isEmpty ? undefined : ','; separator !== undefined; ) {
+    for (let separator = isEmpty ? undefined : ','; separator !== undefined;) {
       const { at } = this
       const isFirstUnit = TAKES_UNIT.includes(name) && parameters.length === 0
       if ((isFirstUnit && this.peek()?.kind === 'word') || separator === 'TO') {

@@ -114,7 +114,7 @@ export class Machine {
     await manager.moves.begin(replica.log, directory)
     const isMoved = () => replica.log.isOpen && manager.directoryOf(replica.log) === directory
     // A log refuses appends during the last step of its move.
-    for (let appended = 0; appended < 3 || !isMoved(); ) {
+    for (let appended = 0; appended < 3 || !isMoved();) {
       if (appended < 3 && replica.append()) appended++
       await this.world.sleep(3)
     }

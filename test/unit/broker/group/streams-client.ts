@@ -122,7 +122,7 @@ export class StreamsClient {
 
 /** Sends heartbeats from all clients in turn, until none of them receives new tasks. */
 export async function settle(...clients: readonly StreamsClient[]): Promise<void> {
-  for (let isNews = true; isNews; ) {
+  for (let isNews = true; isNews;) {
     isNews = false
     for (const client of clients) {
       const epoch = client.epoch

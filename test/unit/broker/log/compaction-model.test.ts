@@ -26,7 +26,7 @@ it(`a compacted log of ${operations} records over ${keys} keys has the same cont
   )
   await compacted.start()
   let defects: string[] = []
-  for (let done = 0; done < operations && defects.length === 0; ) {
+  for (let done = 0; done < operations && defects.length === 0;) {
     done += compacted.appendRandom(random, keys)
     await turn()
     if (random.below(150) !== 0) continue

@@ -316,7 +316,7 @@ export class ReplicaNode {
   async bytes(topic: string, index = 0): Promise<Buffer> {
     const { log } = this.process.replicas.find(topic, false, index)!
     const chunks: Buffer[] = []
-    for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
+    for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
       const slice = await log.read(offset, 1 << 20, log.logEndOffset, true)
       if (slice.sizeBytes === 0) break
       chunks.push(...slice.chunks)

@@ -232,7 +232,7 @@ it('failing keys hold up no others, and their records come in order or count as 
       if (die % 10 === 0) await partition.failOver()
       if (!removes || round % 40 > 0) return
       const { log, endOffset } = partition
-      for (const to = Math.min(endOffset, log.logStartOffset + die); log.logStartOffset < to; ) {
+      for (const to = Math.min(endOffset, log.logStartOffset + die); log.logStartOffset < to;) {
         if (open.delete(log.logStartOffset++)) removedCount++
       }
     }

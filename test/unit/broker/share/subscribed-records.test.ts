@@ -36,7 +36,7 @@ function partitionOf(keys: readonly string[], isExactlyOnce: boolean) {
     const acquisition = { memberId: String(leaseEpoch), ...limits }
     const picker = records.picker(acquisition)
     const leases: LeaseRange[] = []
-    for (let at = picker.nextToRead(0); at < keys.length && !acquisition.isOver; ) {
+    for (let at = picker.nextToRead(0); at < keys.length && !acquisition.isOver;) {
       if (at >= records.endOffset && window.room(records) <= 0) break
       const firstOffset = at - (at % BATCH)
       const batch = { firstOffset, lastOffset: Math.min(keys.length, firstOffset + BATCH) - 1 }

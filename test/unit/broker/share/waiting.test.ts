@@ -39,7 +39,7 @@ class Partition {
     const limits = { lockedUntilMs: 1, maxRecords, isStrict: true }
     const acquisition = { memberId: 1, count: 0, isOver: false, ...limits }
     const leased = []
-    for (let at = records.nextToRead(0); at < log.length && !acquisition.isOver; ) {
+    for (let at = records.nextToRead(0); at < log.length && !acquisition.isOver;) {
       if (at >= records.endOffset && this.room(records) <= 0) break
       const firstOffset = at - (at % BATCH)
       const batch = { firstOffset, lastOffset: Math.min(firstOffset + BATCH, log.length) - 1 }

@@ -93,7 +93,7 @@ function valuesIn({ records, abortedTransactions }: FetchResponsePartitionData, 
 /** Reads until `endOffset`, or until an error. */
 async function consume(client: DirectClient, ask: Ask, endOffset: number, options = {}) {
   const values: number[] = []
-  for (let { offset } = ask; offset < endOffset; ) {
+  for (let { offset } = ask; offset < endOffset;) {
     const fetched = only(await fetchAll(client, [{ ...ask, offset }], options))
     if (fetched.errorCode !== ErrorCode.NONE) return { values, errorCode: fetched.errorCode }
     values.push(...valuesIn(fetched, offset))

@@ -94,7 +94,7 @@ export class TieredCluster extends ReplicaCluster {
     const partition = this.replica(id)
     const upperOffset = partition.log.logEndOffset
     let letters = ''
-    for (let offset = partition.log.logStartOffset; offset < upperOffset; ) {
+    for (let offset = partition.log.logStartOffset; offset < upperOffset;) {
       const read = readWhole(partition, { offset, maxBytes: 1 << 20, upperOffset }, false)
       const slice = await this.finish(read, 'a read')
       for (const { bytes } of batchesIn(slice.chunks)) letters += bytes.toString('latin1').at(-2)

@@ -392,7 +392,7 @@ it.each([
 ])('a record of %s has a limit', async (name, start, failure) => {
   function* endless() {
     yield Buffer.from(start)
-    for (const chunk = Buffer.alloc(1024 * 1024, 'x'); ; ) yield chunk
+    for (const chunk = Buffer.alloc(1024 * 1024, 'x'); ;) yield chunk
   }
   expect(await readChunks(name, endless())).toMatchObject({ records: [{ line: 1 }], failure })
 })

@@ -68,7 +68,7 @@ describe('the scheduler', () => {
     const scheduler = new Scheduler(clock)
     const order: string[] = []
     const work = () => {
-      for (const endMs = clock.monotonicMs() + 3; clock.monotonicMs() < endMs; );
+      for (const endMs = clock.monotonicMs() + 3; clock.monotonicMs() < endMs;);
       order.push('behind')
     }
     for (const _ of numbers(6)) scheduler.add({ queue: 'behind', run: work })

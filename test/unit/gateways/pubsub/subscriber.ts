@@ -9,8 +9,7 @@ type StreamRequest = protos.google.pubsub.v1.IStreamingPullRequest
 type StreamResponse = protos.google.pubsub.v1.IStreamingPullResponse
 /** The data alone, or with more. */
 export type Outgoing =
-  | string
-  | { data: string | Buffer; orderingKey?: string; attributes?: Record<string, string> }
+  string | { data: string | Buffer; orderingKey?: string; attributes?: Record<string, string> }
 
 export const INVALID_ARGUMENT = 3
 export const NOT_FOUND = 5

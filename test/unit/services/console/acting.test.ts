@@ -474,7 +474,7 @@ describe('dead letters', () => {
       numbered(250).map((text) => letter(0, text, 'many')),
     )
     const left: number[] = []
-    for (let from = 'oldest'; left.at(-1) !== 0; ) {
+    for (let from = 'oldest'; left.at(-1) !== 0;) {
       const step = await web.post(`topics/dlq.many/redrive?from=${from}`, {
         topics: [{ name: 'many' }],
       })

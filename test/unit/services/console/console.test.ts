@@ -153,7 +153,7 @@ describe('the records of a topic', () => {
   /** Reads pages until nothing is left. */
   async function readAll(from: string, go: 'before' | 'after', query = {}) {
     const texts: (string | undefined)[] = []
-    for (let page = await records('orders', { from, ...query }); ; ) {
+    for (let page = await records('orders', { from, ...query }); ;) {
       texts.push(...textsOf(page))
       if (page.isComplete) return texts
       page = await records('orders', { from: `${go}:${page.position}`, ...query })

@@ -99,7 +99,7 @@ export class Page {
 
   /** Adds as many records as fit. Resolves to the first record that was left out. */
   async #take(records: readonly ReceivedRecord[]): Promise<ReceivedRecord | undefined> {
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       const some = this.#fitting(records.slice(at, at + DECODED_AT_ONCE))
       const fields = await this.#jsonOfAll(some)
       for (const [index, record] of some.entries()) {

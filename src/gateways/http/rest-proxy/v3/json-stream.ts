@@ -41,7 +41,7 @@ export class JsonStream {
   /** Returns the objects that end in this chunk. */
   push(chunk: Buffer): Piece[] {
     const pieces: Piece[] = []
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const byte = chunk[at]
       if (this.#depth === 0 && BETWEEN.has(byte)) at++
       else if (this.#depth === 0 && byte !== OPEN) return [...pieces, this.#broken(byte)]

@@ -33,7 +33,7 @@ export async function bisect(
   let unmatched = 0
   let size = entries.length
   await connection.query('set constraints all deferred; savepoint part')
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const part = partOf(entries, at, size)
     const outcome = part.length === 0 ? undefined : await attempt(connection, part, maxRows)
     if (typeof outcome === 'number') {

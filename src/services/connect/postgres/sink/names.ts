@@ -52,7 +52,7 @@ export function problemOfName(name: string): string | undefined {
 /** Splits a format for table names at its dots. Throws a `ConnectError` that names `key`. */
 export function partsOf(format: string, key: string): NamePart[] {
   const parts: NamePart[] = []
-  for (let rest = format; rest !== '' || parts.length === 0; ) {
+  for (let rest = format; rest !== '' || parts.length === 0;) {
     const [all, inQuotes, plain = ''] = PART.exec(rest) ?? []
     if (all === undefined || parts.length === 3) {
       throw new ConnectError(`${key} must be a table, or schema.table`)

@@ -80,7 +80,7 @@ export class SinkReader {
       return NOTHING
     }
     const parts: (readonly ReceivedRecord[])[] = []
-    for (let bytes = 0; bytes < BATCH_BYTES; ) {
+    for (let bytes = 0; bytes < BATCH_BYTES;) {
       const records = await reader.next(bytes === 0 ? timeoutMs : 0)
       if (records.length === 0) break
       parts.push(records)

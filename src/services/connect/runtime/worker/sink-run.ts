@@ -88,7 +88,7 @@ class SinkRun {
     try {
       await this.#refreshPartitions(sink)
       reporter.start()
-      for (let isBusy = true; !stopping.aborted; ) isBusy = await this.#step(sink, isBusy)
+      for (let isBusy = true; !stopping.aborted;) isBusy = await this.#step(sink, isBusy)
       await this.#putNothing(sink)
     } catch (error) {
       await Promise.allSettled([this.#positions.commit()])

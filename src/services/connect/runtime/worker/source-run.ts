@@ -146,7 +146,7 @@ class SourceRun {
     const { context, used } = this.#run
     const topics = new Set<string>()
     const history: OffsetTopicEntry[] = []
-    for (let batch = await this.#queue.peek(); ; ) {
+    for (let batch = await this.#queue.peek(); ;) {
       if (batch === undefined) {
         throw this.#failure ?? new NoOffset('The source has ended where it cannot resume')
       }

@@ -53,7 +53,7 @@ function changesBetween(olds: readonly string[], news: readonly string[]): DiffL
     }
   }
   const changes: DiffLine['change'][] = []
-  for (let oldAt = 0, newAt = 0; oldAt < olds.length || newAt < news.length; ) {
+  for (let oldAt = 0, newAt = 0; oldAt < olds.length || newAt < news.length;) {
     const isRemoved =
       newAt === news.length ||
       (oldAt < olds.length && from(oldAt + 1, newAt) >= from(oldAt, newAt + 1))

@@ -227,7 +227,7 @@ export async function* untilEnd(
   const { clock } = client.world
   try {
     for (const feed of feeds) fetcher.add(feed)
-    for (let healthyMs = clock.monotonicMs(); ; ) {
+    for (let healthyMs = clock.monotonicMs(); ;) {
       for (const feed of feeds) feed.drop(0)
       if (feeds.every((feed) => feed.isAtEnd)) return
       if (fetcher.queuedBytes > 0) yield

@@ -154,7 +154,7 @@ export class RecordTexts {
       this.#buffer = Buffer.allocUnsafeSlow(Math.ceil(sizeBytes * 1.25))
     const target = this.#buffer
     let at = 0
-    for (let index = 0, other = 0; index < count; ) {
+    for (let index = 0, other = 0; index < count;) {
       if (index === others[other]) {
         at += target.write(texts[other++]!, at)
         index++

@@ -92,7 +92,7 @@ export function recount(set: Multiset, text: string, weight: number): number {
 
 function runOf(list: SortedList<Item>, key: Item[0], isAfter: boolean): number {
   let low = 0
-  for (let high = list.length - 1; low < high; ) {
+  for (let high = list.length - 1; low < high;) {
     const middle = (low + high) >> 1
     const run = list[middle]!
     const last = run[run.length - 1]![0]
@@ -104,7 +104,7 @@ function runOf(list: SortedList<Item>, key: Item[0], isAfter: boolean): number {
 
 function indexIn(run: readonly Item[], key: Item[0], isAfter: boolean): number {
   let low = 0
-  for (let high = run.length; low < high; ) {
+  for (let high = run.length; low < high;) {
     const middle = (low + high) >> 1
     if (isAfter ? run[middle]![0] <= key : run[middle]![0] < key) low = middle + 1
     else high = middle

@@ -44,7 +44,7 @@ async function scan({ log }: Indexed): Promise<Scanned[]> {
       open.set(producerId, { state: 'open', markerOffset: Infinity })
     }
     const fate = open.get(producerId) ?? { state: 'committed', markerOffset: -1 }
-    for (const cursor = recordsOf(bytes, 0, DEFAULT_DECOMPRESSION_LIMITS); cursor.next(); ) {
+    for (const cursor = recordsOf(bytes, 0, DEFAULT_DECOMPRESSION_LIMITS); cursor.next();) {
       records.push({
         key: String(cursor.key()),
         offset: baseOffsetOf(bytes, 0) + cursor.offsetDelta,

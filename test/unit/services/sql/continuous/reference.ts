@@ -7,9 +7,7 @@ export interface Event {
 }
 
 export type Windows =
-  | { size: number; slide: number }
-  | { size: number; step: number }
-  | { gap: number }
+  { size: number; slide: number } | { size: number; step: number } | { gap: number }
 
 interface Open {
   k: string

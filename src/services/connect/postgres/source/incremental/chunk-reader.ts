@@ -165,7 +165,7 @@ export class ChunkReader {
 
   async #fetch(maxLength: number): Promise<Row[]> {
     const rows: Row[] = []
-    for (let length = 0; length < maxLength; ) {
+    for (let length = 0; length < maxLength;) {
       const more = await this.#rowsOf(`fetch ${FETCH_ROWS} from chunk`)
       for (const row of more) for (const text of row) length += (text?.length ?? 0) + 1
       rows.push(...more)

@@ -52,7 +52,7 @@ export function arrayOf(item: ColumnType, hasNulls: boolean, delimiter: string):
 export function hstore({ hstoreMode, placeholder }: Settings): ColumnType {
   const entriesOf = (text: string) => {
     const entries: [string, string | null][] = []
-    for (let at = 0; at < text.length; ) {
+    for (let at = 0; at < text.length;) {
       const [key, arrow] = quotedAt(text, at)
       const [value, end] = text[arrow + 2] === '"' ? quotedAt(text, arrow + 2) : [null, arrow + 6]
       entries.push([key, value])
