@@ -177,10 +177,9 @@ describe('columns', () => {
       '{"a":null,"n":1,"e":{},"ID":2,"id":1,"o":{"constructor":1}}',
       '{"a":[1,null],"n":1.5,"e":{},"id":9007199254740993,"new":true,"o":{}}',
     ])
-    // The reader has undefined for a list that is null.
     expect(await rows()).toEqual([
       [
-        { a: undefined, n: 1, id: 1n, ID_1: 2n, o: expect.anything(), new: null },
+        { a: null, n: 1, id: 1n, ID_1: 2n, o: expect.anything(), new: null },
         {
           a: [1n, null],
           n: 1.5,
