@@ -6,7 +6,7 @@ import type { ClusterImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
 import type { Partition } from '../replica/partition.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
-import { formerEpoch, lastLedEpoch } from '../tiered/last-leader.ts'
+import { formerEpoch, knowsEndWithoutLeader, lastLedEpoch } from '../tiered/last-leader.ts'
 import { generationOf } from '../tiered/owner.ts'
 import { brokerPart } from './broker-part.ts'
 import type { Content } from './format.ts'
@@ -51,10 +51,8 @@ export class BackupUploads {
     const { clusterId, offset } = options.metadata.current
     this.#options = options
     this.keys = new BackupKeys(clusterId, generationOf(offset))
-    const part = brokerPart(
-      this.keys.broker(options.brokerId),
-      options,
-      (partition) => this.#epochOf(partition) !== undefined,
+    const part = brokerPart(this.keys.broker(options.brokerId), options, (partition) =>
+      this.#knowsEnd(partition),
     )
     this.#ofBroker = new Upload(part, options.clock)
   }
@@ -102,6 +100,13 @@ export class BackupUploads {
     if (partition.isComparing) return undefined
     if (this.isStopping) return lastLedEpoch(partition, metadata.current, brokerId)
     return partition.isLeader ? partition.leaderEpoch : undefined
+  }
+
+  #knowsEnd(partition: Partition): boolean {
+    const { metadata, brokerId } = this.#options
+    if (this.#epochOf(partition) !== undefined) return true
+    if (!this.isStopping || partition.isComparing) return false
+    return knowsEndWithoutLeader(partition, metadata.current, brokerId)
   }
 
   #followLeadership(): void {

@@ -24,13 +24,13 @@ export interface BrokerSources {
 const KEEPING = /^(offsets\.retention\.minutes|ottla\.schema\.registry\.topic|remote\.log\..*)$/
 
 /**
- * Returns a broker's part of the backup: the high watermarks of the partitions that it leads, which
+ * Returns a broker's part of the backup: the ends of partitions, as far as it knows them, which
  * show a restore what it lacks, and the settings that keep a restored cluster from deleting data.
  */
 export function brokerPart(
   key: string,
   sources: BrokerSources,
-  isLed: (partition: Partition) => boolean,
+  knowsEnd: (partition: Partition) => boolean,
 ): Part {
   const { brokerId, config, metadata, replicas } = sources
   const settings = keepingSettings(config.withoutDynamic())
@@ -43,7 +43,7 @@ export function brokerPart(
       const ends: Ends = new Map()
       for (const partition of [...replicas.partitions()]) {
         const { topicId, index, highWatermark } = partition
-        if (isLed(partition)) getOrMake(ends, topicId, () => []).push([index, highWatermark])
+        if (knowsEnd(partition)) getOrMake(ends, topicId, () => []).push([index, highWatermark])
         if (budget.isOver()) await budget.pause()
       }
       const epoch = metadata.current.brokers.get(brokerId)?.brokerEpoch ?? 0

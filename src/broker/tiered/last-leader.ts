@@ -59,6 +59,20 @@ export function lastLedEpoch(
   return lastId === brokerId && log.epochs.at(-1)?.epoch === epoch ? epoch : undefined
 }
 
+/**
+ * Reports whether the partition has no leader, and ends at this replica's high watermark. Its last
+ * leader may have stopped before it took over, and then tells nobody the end.
+ */
+export function knowsEndWithoutLeader(
+  { topicId, index, log, closed }: TieredPartition,
+  image: ClusterImage,
+  brokerId: number,
+): boolean {
+  const state = image.topicsById.get(topicId)?.partitions[index]
+  if (state?.leaderId !== -1 || closed) return false
+  return state.elr.includes(brokerId) && log.highWatermark === log.logEndOffset
+}
+
 /** Returns a view of the partition that leads in `leaderEpoch`, for as long as `uploads` holds. */
 export function asLeader(
   partition: TieredPartition,
