@@ -58,7 +58,6 @@ export class TopN extends Updating<Ranking> {
         this.renew(key, limit === 1 && changes ? position : '')
       }
       if (positions !== null && weight > 0) insert(positions, [cells + sortKey, position])
-      // biome-ignore lint/complexity/useMathMinMax: positions are strings
       if (positions === null && last !== undefined) remove(rows, position > last ? position : last)
     }
     if (itemAt(rows, 0) === undefined) this.states.delete(key)
