@@ -70,6 +70,7 @@ export class Command {
       return { stdout: Buffer.concat(this.output), stderr: this.complaints, code }
     } catch (error) {
       this.signal('SIGKILL')
+      process.stderr.write(`${this.name} has printed:\n${this.complaints.slice(-4_000)}\n`)
       throw error
     }
   }
