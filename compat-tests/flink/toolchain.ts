@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { compatFolder, copyJars, installOnce, requireProgram } from '../runner/toolchains.ts'
 
-export const flinkVersion = '2.3.1'
+export const flinkVersion = '2.3.0'
 const connectorVersion = '5.1.0-2.3'
 
 /** Returns the class path of Flink SQL, its Kafka connector and `Scripts.java`. */

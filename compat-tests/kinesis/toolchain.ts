@@ -12,7 +12,7 @@ import {
 } from '../runner/toolchains.ts'
 
 export const javaSdkVersion = '2.61.10'
-export const kclVersion = '3.6.0'
+export const kclVersion = '3.5.4'
 const BOTO3 = 'boto3==1.45.15'
 
 export const boto3 = () => pythonWith('boto3', [BOTO3])
