@@ -7,7 +7,8 @@ import { copyJars, installOnce } from '../runner/toolchains.ts'
 import { kafkaClasspath, propertiesText } from './kafka-process.ts'
 import { freePort } from './readiness.ts'
 
-export const debeziumVersion = '3.8.0.Final'
+/** Ottla's events are those of 3.7. In 3.8, EventRouter gives the items of a list another schema. */
+export const debeziumVersion = '3.7.1.Final'
 
 type Config = Readonly<Record<string, string>>
 
