@@ -115,9 +115,11 @@ class ScriptWriter {
       else if (!key.startsWith('ottla.')) settings.set(key, value)
       else this.#warnAt(at, OWN_SETTINGS[key] ?? `Flink has no ${key}`)
     }
-    // Flink commits its output at checkpoints.
     return fill(settings, {
       'table.local-time-zone': 'UTC',
+      // The last row of a key wins. Flink 2.3 would ask for ON CONFLICT, which 2.2 cannot parse.
+      'table.exec.sink.require-on-conflict': 'false',
+      // Flink commits its output at checkpoints.
       'execution.checkpointing.interval': '1 s',
     })
   }

@@ -1,28 +1,28 @@
-/** The words that the parser of Flink 2.2 does not take for names. */
+/** The words that the parser of Flink 2.3 does not take for names. */
 export const RESERVED_WORDS: ReadonlySet<string> = new Set(
   `
   abs all allocate allow alter and any are array array_concat_agg array_max_cardinality as
   asensitive asymmetric at atomic authorization avg begin begin_frame begin_partition between
-  bigint binary bit blob boolean both buckets by bytes call called cardinality cascaded case
-  cast catalogs ceil ceiling char character character_length char_length check classifier clob
-  close coalesce collate collect column comment commit condition connect constraint contains
-  contains_substr continuous convert corr corresponding count covar_pop covar_samp create cross
-  cube cume_dist current current_catalog current_date current_default_transform_group
-  current_path current_role current_row current_schema current_time current_timestamp
-  current_transform_group_for_type current_user cursor cycle databases date datetime
-  datetime_trunc date_trunc day deallocate dec decimal declare default define delete dense_rank
-  deref describe deterministic disallow disconnect distinct distributed distribution dot double
-  drop dynamic each element else empty end end_frame end_partition equals escape every except
-  exec execute exists exp explain extend extended external extract false fetch filter
-  first_value float floor for foreign frame_row free freshness friday from full function
-  functions fusion get global grant group grouping groups group_concat hash having hold hour
-  identity ilike import in include indicator initial inner inout insensitive insert int integer
-  intersect intersection interval into is join json_array json_arrayagg json_exists json_object
-  json_objectagg json_query json_scope json_value lag language large last_value lateral lead
-  leading left like like_regex limit ln local localtime localtimestamp lower match matches
-  match_number match_recognize materialized max measures member merge method min minus minute
-  mod models modifies modify module modules monday month multiset national natural nchar nclob
-  new next no none normalize not nth_value ntile null nullif numeric occurrences_regex
+  bigint binary bit bitmap blob boolean both buckets by bytes call called cardinality cascaded
+  case cast catalogs ceil ceiling char character character_length char_length check classifier
+  clob close coalesce collate collect column comment commit condition connect connections
+  constraint contains contains_substr continuous convert corr corresponding count covar_pop
+  covar_samp create cross cube cume_dist current current_catalog current_date
+  current_default_transform_group current_path current_role current_row current_schema
+  current_time current_timestamp current_transform_group_for_type current_user cursor cycle
+  databases date datetime datetime_trunc date_trunc day deallocate dec decimal declare default
+  define delete dense_rank deref describe deterministic disallow disconnect distinct distributed
+  distribution dot double drop dynamic each element else empty end end_frame end_partition
+  equals escape every except exec execute exists exp explain extend extended external extract
+  false fetch filter first_value float floor for foreign frame_row free freshness friday from
+  full function functions fusion get global grant group grouping groups group_concat hash having
+  hold hour identity ilike import in include indicator initial inner inout insensitive insert
+  int integer intersect intersection interval into is join json_array json_arrayagg json_exists
+  json_object json_objectagg json_query json_scope json_value lag language large last_value
+  lateral lead leading left like like_regex limit ln local localtime localtimestamp lower match
+  matches match_number match_recognize materialized max measures member merge method min minus
+  minute mod models modifies modify module modules monday month multiset national natural nchar
+  nclob new next no none normalize not nth_value ntile null nullif numeric occurrences_regex
   octet_length of offset old omit on one only open or order ordinal out outer over overlaps
   overlay parameter partition pattern per percent percentile_cont percentile_disc percent_rank
   period permute pivot portion position position_regex power precedes precision prepare prev

@@ -33,6 +33,7 @@ describe('a script for Flink', () => {
     expect(warnings).toEqual([])
     for (const part of [
       "SET 'table.local-time-zone' = 'UTC';",
+      "SET 'table.exec.sink.require-on-conflict' = 'false';",
       "SET 'execution.checkpointing.interval' = '1 s';",
       "'properties.bootstrap.servers' = 'localhost:9092'",
       "'scan.watermark.emit.strategy' = 'on-event'",

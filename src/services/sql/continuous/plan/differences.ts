@@ -30,7 +30,6 @@ interface Difference {
 const TO_INTEGER = /^CAST (TINYINT|SMALLINT|INTEGER|BIGINT)$/
 const TO_TEXT = /^(CAST VARCHAR|FLINK_CAST_TEXT)$/
 const INTEGER = /^\w*INT(EGER)?\b/
-const SQUARES = '(SUM(x * x) - SUM(x) * SUM(x) / COUNT(x))'
 
 function isCall(node: SyntaxNode | undefined, names: RegExp): boolean {
   return node !== undefined && names.test(functionName(node))
@@ -183,8 +182,10 @@ const DIFFERENCES: readonly Difference[] = [
   },
   ofIntegers(/^(CEIL|CEILING|FLOOR)$/, 'x'),
   ofIntegers(/^AVG$/, 'SUM(x) / COUNT(x)'),
-  ofIntegers(/^VAR_POP$/, `${SQUARES} / COUNT(x)`),
-  ofIntegers(/^(VAR_SAMP|VARIANCE)$/, `${SQUARES} / NULLIF(COUNT(x) - 1, 0)`),
+  {
+    ...ofIntegers(/^(VAR_POP|VAR_SAMP|VARIANCE)$/, 'TRUNC(NAME(CAST(x AS DOUBLE)))'),
+    reason: 'NAME(x) of integers is an integer in Flink, and may be 1 higher before Flink 2.3',
+  },
   ofIntegers(/^STDDEV(_POP|_SAMP)?$/, 'TRUNC(NAME(CAST(x AS DOUBLE)))'),
   {
     names: /^(STDDEV|VARIANCE|(STDDEV|VAR)_(POP|SAMP))$/,
