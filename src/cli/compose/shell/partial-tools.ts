@@ -18,7 +18,7 @@ const PARTIAL: ReadonlyMap<string, readonly RegExp[]> = new Map(
       /[*+]\?|\(\?|[{;] ?\/\//,
     ],
     awk: [
-      /^-F\n?[.^$]$|FS ?= ?"[.^$]"/m,
+      /^-F\n?[.^$|]$|FS ?= ?"[.^$|]"/m,
       /^(-v)?O?[FR]S=|RS ?= ?""/m,
       /\blength\b(?! ?\(\$)/,
       /\bsplit\([^,()]{1,40},[^,()]{1,40}(, ?" ")?\)/,
