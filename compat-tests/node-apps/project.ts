@@ -45,9 +45,9 @@ export const vitest = [
   '--reporter=json',
 ]
 
-/** Platformatic's client is an ES module, which Jest loads only with this flag. */
+/** Platformatic's client and NestJS are ES modules, which Jest loads only with this flag. */
 export const jestFor = (app: string) => [
-  ...(app.startsWith('platformatic') ? ['--experimental-vm-modules'] : []),
+  ...(/^(platformatic|nestjs)/.test(app) ? ['--experimental-vm-modules'] : []),
   ...[join(modules, 'jest/bin/jest.js'), '--json'],
 ]
 
