@@ -17,8 +17,8 @@ async function copy({ brokers, mode }) {
   })
   const send = (topic, key, value) => producer.send({ messages: [{ topic, key, value }] })
   const copied = new Set()
-  const read = async () => {
-    const start = { mode: 'committed', fallbackMode: 'earliest' }
+  const readFrom = async (position) => {
+    const start = { mode: position, fallbackMode: 'earliest' }
     const stream = await consumer.consume({ topics: ['in'], autocommit: mode === 'auto', ...start })
     for await (const message of stream) {
       if (!copied.has(message.value)) await send('out', message.key, message.value)
@@ -28,6 +28,12 @@ async function copy({ brokers, mode }) {
       if (copied.size === COUNT) await stream.close()
     }
   }
+  // A failed automatic commit ends the stream. Records in its buffer may be committed by then.
+  const read = (position = 'committed') =>
+    readFrom(position).catch((error) => {
+      if (mode === 'auto' && error.findBy?.('needsRejoin', true)) return read('earliest')
+      throw error
+    })
   try {
     await admin.createTopics({ topics: ['in', 'out'], partitions: 3, replicas: -1 })
     for (let n = 0; n < COUNT; n++) await send('in', `k${n % 4}`, `${n}`)
