@@ -15,7 +15,11 @@ it('refuses a stream beyond the limit, and serves other calls on its connection'
   const headers = { ':method': 'POST', 'content-type': 'application/grpc' }
   const open = (method: string) =>
     session.request({ ':path': `/google.pubsub.v1.${method}`, ...headers }).on('error', () => {})
-  for (let count = 0; count < 10_000; count++) open('Subscriber/StreamingPull')
+  // Node 26 takes a queue of all its own requests at once for a flood, before it has sent one.
+  for (let count = 1; count <= 10_000; count++) {
+    open('Subscriber/StreamingPull')
+    if (count % 500 === 0) await expect.poll(() => streaming.mock.calls.length).toBe(count)
+  }
   const [refusal] = await once(open('Subscriber/StreamingPull'), 'response')
   expect(refusal['grpc-status']).toBe('8')
   expect(refusal['grpc-message']).toContain('10000 of one client')
