@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Spark with its source and sink for Kafka: `mvn -f spark-pom.xml -Dspark.version=4.1.1 ...`. -->
+<!-- Spark with its source and sink for Kafka: `mvn -f spark-pom.xml -Dspark.version=4.3.0 ...`. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ottla.compat</groupId>

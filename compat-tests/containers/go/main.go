@@ -17,7 +17,7 @@ import (
 )
 
 func main() {
-	fmt.Println(`{"client":"Testcontainers for Go","version":"0.40.0"}`)
+	fmt.Println(`{"client":"Testcontainers for Go","version":"0.45.0"}`)
 	image := os.Args[1]
 	fine := check("Go: kafka.Run", func(ctx context.Context) (testcontainers.Container, string, error) {
 		container, err := kafka.Run(ctx, image, kafka.WithClusterID("test"))
