@@ -131,6 +131,9 @@ describe('recovery.md', { timeout: 300_000 }, () => {
       'ottla kafka-topics --create --topic notes --replica-assignment 1:0 --config min.insync.replicas=1',
     )
     await reader.ask('produce notes -v shared')
+    // The hour that passes after a typed command may fence a node. None passes after `ask`.
+    const described = () => reader.ask('topic describe notes -o json')
+    await expect.poll(described, { timeout: 90_000 }).toMatch(/"inSync": ?"\d, ?\d"/)
     await reader.stop('SIGTERM', 'node0')
     await reader.ask('produce notes -v alone')
     await reader.stop('SIGKILL', 'node1')
