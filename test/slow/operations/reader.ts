@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished } from 'vitest'
 import { DAY_MS, HOUR_MS } from '../../../src/config/keys/row.ts'
 import { readPage } from '../../docs/markdown.ts'
@@ -20,6 +21,22 @@ const SETTINGS = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:ANONYMOUS',
 ].map((setting) => `--set=${setting}`)
+
+/** Returns the addresses that each of these brokers lists. One that does not answer lists none. */
+async function inService(addresses: string[]): Promise<string[]> {
+  const listOf = async (address: string) => {
+    const options = { brokers: [address], logLevel: logLevel.NOTHING, retry: { retries: 0 } }
+    const admin = new Kafka(options).admin()
+    const cluster = await admin
+      .connect()
+      .then(() => admin.describeCluster())
+      .catch(() => ({ brokers: [] }))
+    await admin.disconnect()
+    return cluster.brokers.map(({ host, port }) => `${host}:${port}`)
+  }
+  const lists = await Promise.all(addresses.map(listOf))
+  return addresses.filter((address) => lists.every((list) => list.includes(address)))
+}
 
 /** Returns the commands of a page of docs/operating, by their headings. */
 export function sectionsOf(guide: string): Map<string, string[]> {
@@ -91,9 +108,16 @@ export class Reader {
     await this.type(`ottla ${line} ${options}`)
   }
 
+  /** Each process runs through this time by itself, so nodes may be fenced until a moment later. */
   async wait(durationMs = HOUR_MS): Promise<void> {
+    const running = this.#servers.flatMap(({ brokers }) => brokers || [])
+    const before = running.length > 1 ? await inService(running) : []
     this.#leadMs += durationMs
     await Promise.all(this.#servers.map(({ server }) => advanceClock(server.stdout, durationMs)))
+    if (before.length === 0) return
+    await expect
+      .poll(() => inService(running), { timeout: 90_000 })
+      .toEqual(expect.arrayContaining(before))
   }
 
   /** The names of the objects in the bucket, but for those that a running node rewrites. */
