@@ -111,13 +111,12 @@ export class Reader {
   /** Each process runs through this time by itself, so nodes may be fenced until a moment later. */
   async wait(durationMs = HOUR_MS): Promise<void> {
     const running = this.#servers.flatMap(({ brokers }) => brokers || [])
-    const before = running.length > 1 ? await inService(running) : []
+    const each = running.length > 1 ? running.map((address) => inService([address])) : []
+    const before = (await Promise.all(each)).flat()
     this.#leadMs += durationMs
     await Promise.all(this.#servers.map(({ server }) => advanceClock(server.stdout, durationMs)))
     if (before.length === 0) return
-    await expect
-      .poll(() => inService(running), { timeout: 90_000 })
-      .toEqual(expect.arrayContaining(before))
+    await expect.poll(() => inService(before), { timeout: 90_000 }).toEqual(before)
   }
 
   /** The names of the objects in the bucket, but for those that a running node rewrites. */
