@@ -110,7 +110,9 @@ export class Reader {
 
   /** Each process runs through this time by itself, so nodes may be fenced until a moment later. */
   async wait(durationMs = HOUR_MS): Promise<void> {
-    const running = this.#servers.flatMap(({ brokers }) => brokers || [])
+    // Other processes are clusters of their own.
+    const voters = this.#servers.filter(({ line }) => line.includes('controller.quorum.voters'))
+    const running = voters.flatMap(({ brokers }) => brokers || [])
     const each = running.length > 1 ? running.map((address) => inService([address])) : []
     const before = (await Promise.all(each)).flat()
     this.#leadMs += durationMs
