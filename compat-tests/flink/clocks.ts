@@ -4,6 +4,7 @@ import { SeededRandom } from '../../test/sim/seeded-random.ts'
 import { check } from '../runner/check.ts'
 import { until } from '../servers/until.ts'
 import type { Engines } from './expressions.ts'
+import { ONLY_LAST_CHECKPOINT } from './flink-process.ts'
 import { forFlink, ottla, saved } from './ottla-sql.ts'
 import { assertSameRows, rowsIn } from './rows.ts'
 import type { TextRecord } from './topics.ts'
@@ -12,7 +13,7 @@ const PATIENCE_MS = 240_000
 const MINUTE_MS = 60_000
 const BOUNDED = "'scan.bounded.mode' = 'latest-offset'"
 const ZONED = `SET 'table.local-time-zone' = 'Europe/Berlin';
-  SET 'execution.checkpointing.interval' = '10 min';
+  ${ONLY_LAST_CHECKPOINT}
   CREATE TABLE visits (id INT, page STRING, ms BIGINT, ts TIMESTAMP_LTZ(3), plain TIMESTAMP(3),
     stored TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '10' MINUTE
   ) WITH (${BOUNDED});

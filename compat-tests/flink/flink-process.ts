@@ -20,6 +20,14 @@ const CHEAP = [
 ]
 const SLOTS = 32
 
+/**
+ * Leaves a bounded job only its last checkpoint, which comes at once. After an earlier one, a source
+ * may be closing and decline the last, and the job then waits for a whole interval. Without the pause,
+ * Flink 2.3 takes a checkpoint as soon as all tasks run.
+ */
+export const ONLY_LAST_CHECKPOINT = `SET 'execution.checkpointing.interval' = '10 min';
+  SET 'execution.checkpointing.min-pause' = '10 min';`
+
 export interface RunningScript {
   /** Rejects with Flink's error and its causes, also after `cancel`. */
   readonly ended: Promise<readonly string[]>

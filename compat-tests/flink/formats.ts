@@ -2,6 +2,7 @@
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { check } from '../runner/check.ts'
 import type { Engines } from './expressions.ts'
+import { ONLY_LAST_CHECKPOINT } from './flink-process.ts'
 import { forFlink, ottla, saved } from './ottla-sql.ts'
 
 interface Case {
@@ -121,7 +122,7 @@ export async function compareFormats({ flink, servers, topics }: Engines): Promi
         typeof each === 'string' ? each : each && JSON.stringify(each),
       )
       await topics.send(texts.map((value) => ({ topic, partition: 0, value })))
-      const script = (target: string) => `SET 'execution.checkpointing.interval' = '10 min';
+      const script = (target: string) => `${ONLY_LAST_CHECKPOINT}
         CREATE TABLE ${topic} (${columns}) WITH (${from}, 'scan.bounded.mode' = 'latest-offset');
         CREATE TABLE ${target} (${columns}) WITH (${to});
         INSERT INTO ${target} SELECT * FROM ${topic};`

@@ -1,3 +1,4 @@
+import { ONLY_LAST_CHECKPOINT } from './flink-process.ts'
 import { DELAY_SECONDS, PARTITIONS } from './payments.ts'
 import { UNWINDOWED } from './unwindowed.ts'
 
@@ -164,7 +165,6 @@ export function scriptOf(queries: readonly Query[], output: string, isBounded: b
     ...(sink ? [`CREATE TABLE \`${output}.${name}\` ${sink};`] : []),
     `INSERT INTO \`${output}.${name}\` ${sql};`,
   ])
-  // The last checkpoint of a bounded job comes at once, and others only collide with its end.
-  const setting = isBounded ? ["SET 'execution.checkpointing.interval' = '10 min';"] : []
+  const setting = isBounded ? [ONLY_LAST_CHECKPOINT] : []
   return [...setting, ...streams, cards, ...inserts].join('\n')
 }
