@@ -31,6 +31,15 @@ export function overflowTestOf(command: CommandNode): ((now: Variables) => boole
   return all.length === 0 ? undefined : (now) => all.some((it) => boundOf(it, now) === Infinity)
 }
 
+/** Reports whether arithmetic has `${MAP[$1]}`, which just-bash takes for 0 however it is spelled. */
+export function hasArgumentAsSubscript(command: CommandNode): boolean {
+  return ownNodes(command).some(
+    (node) =>
+      fieldOf(node, 'type') === 'ArithBracedExpansion' &&
+      /^\w+\[[^\]]{0,200}\$\{?[\d#@*]/.test(fieldOf(node, 'content')),
+  )
+}
+
 function ownNodes(tree: unknown): object[] {
   return [...nodesIn(tree, (node) => fieldOf(node, 'type') !== 'Statement')]
 }

@@ -5,7 +5,7 @@
 const OTHER_ESCAPE = /\\[<>dD]|\[[^[\]]{0,20}\\[sw]/
 const LARGE_NUMBER = /\d{16}/
 
-/** Each pattern is tried on the arguments of a call, which are joined by line breaks. */
+/** Each pattern is tried on the arguments of a call and its file for `-f`, joined by line breaks. */
 const PARTIAL: ReadonlyMap<string, readonly RegExp[]> = new Map(
   Object.entries({
     sed: [
@@ -18,7 +18,9 @@ const PARTIAL: ReadonlyMap<string, readonly RegExp[]> = new Map(
       /[*+]\?|\(\?|[{;] ?\/\//,
     ],
     awk: [
-      /^-F\n?[.^$|]$|FS ?= ?"[.^$|]"/m,
+      /^-F\n?[.^$|]$/m,
+      // A separator of one character counts as a pattern, so only a harmless literal is trusted.
+      /\bFS {0,9}=(?!=| {0,9}(OFS {0,9}= {0,9})?"(?![.^$|]"|\\[^tn]))/,
       /^(-v)?O?[FR]S=|RS ?= ?""/m,
       /\blength\b(?! ?\(\$)/,
       /\bsplit\([^,()]{1,40},[^,()]{1,40}(, ?" ")?\)/,
@@ -39,6 +41,7 @@ const PARTIAL: ReadonlyMap<string, readonly RegExp[]> = new Map(
     find: [/^-i?regex$/m],
     expr: [/^match$|\\[({+?|]/m],
     printf: [/%\d{0,3}[diux][^%]{0,200}\n-?\d{16}/],
+    shopt: [/^lastpipe$/m],
     let: [LARGE_NUMBER, /<<|>>|\*\*/],
   }),
 )

@@ -3,7 +3,8 @@
 // also mends where just-bash differs from bash: a command's name is split into words, `exec` ends
 // the script, `&` and `|` start subshells, and `set -e` spares `$(…)` and the left of `&&` or `||`.
 import type { CommandNode, ScriptNode, SimpleCommandNode, StatementNode, WordNode } from 'just-bash'
-import { overflowTestOf } from './arithmetic.ts'
+import { hasArgumentAsSubscript, overflowTestOf } from './arithmetic.ts'
+import { braceSubscript, redirectPipeStatus, SAVED_STATUS, savingPipeStatus } from './parameters.ts'
 import {
   branch,
   fieldOf,
@@ -95,6 +96,7 @@ export class Rewriter {
   #backgrounds = 0
   /** Whether the innermost loop only waits. */
   #isWaiting = true
+  #readsPipeStatus = false
 
   constructor(watcher: Watcher, origin: Origin) {
     this.#watcher = watcher
@@ -105,6 +107,8 @@ export class Rewriter {
     const name = `__source_${Buffer.from(this.#origin.path).toString('hex')}`
     let isRead = false
     for (const node of nodesIn(statements)) {
+      braceSubscript(node)
+      if (redirectPipeStatus(node)) this.#readsPipeStatus = true
       if (/^BASH_SOURCE(\[0\])?$/.test(fieldOf(node, 'parameter'))) {
         isRead = Reflect.set(node, 'parameter', name)
       } else if (fieldOf(node, 'type') === 'FunctionDef') {
@@ -151,9 +155,16 @@ export class Rewriter {
       if (last.commands.length === 1) return rewritten
       return { type: 'Subshell', body: [statement(rewritten)], redirections: [] }
     })
-    const plain = { ...whole, operators: [], pipelines: [{ ...last, commands, negated: false }] }
+    const pipeline = { ...whole, operators: [], pipelines: [{ ...last, commands, negated: false }] }
+    const setsStatuses = commands.length > 1 || last.commands.some(isCommand)
+    const plain = this.#readsPipeStatus && setsStatuses ? this.#withPipeStatus(pipeline) : pipeline
     if (!last.negated) return plain
     return statement(branch([plain], [harmless(simple('false'))], [statement(simple(':'))]))
+  }
+
+  #withPipeStatus(pipeline: StatementNode): StatementNode {
+    const restore = this.#watcher.hook((variables) => Number(variables.get(SAVED_STATUS)))
+    return statement(group(pipeline, statement(savingPipeStatus()), statement(restore)))
   }
 
   #keepStatus(): StatementNode {
@@ -165,17 +176,24 @@ export class Rewriter {
       const isPlain = target.type === 'Word' && ![...nodesIn(target)].some(isScript)
       return operator === '<' && isPlain ? harmless(this.#watcher.input(target)) : []
     })
-    const before = [...inputs, ...this.#overflowCheck(node)]
+    const before = [...inputs, ...this.#arithmeticCheck(node)]
     const rewritten = this.#command(node)
     return before.length === 0 ? rewritten : group(...before, statement(rewritten))
   }
 
-  #overflowCheck(node: CommandNode): StatementNode[] {
+  #arithmeticCheck(node: CommandNode): StatementNode[] {
     const overflows = overflowTestOf(node)
     if (overflows === undefined) return []
     const line = (this.#substitutions === 0 && lineOf(node)) || this.#line
-    const cause = 'this arithmetic may need more bits than the interpreter has'
-    return [harmless(this.#watcher.doubt(this.#origin.placeAt(line), cause, overflows))]
+    const place = this.#origin.placeAt(line)
+    const doubt = hasArgumentAsSubscript(node)
+      ? this.#watcher.doubt(place, 'an element of an array may be misread in this arithmetic')
+      : this.#watcher.doubt(
+          place,
+          'this arithmetic may need more bits than the interpreter has',
+          overflows,
+        )
+    return [harmless(doubt)]
   }
 
   #command(node: CommandNode): CommandNode {
@@ -233,6 +251,9 @@ export class Rewriter {
     }
     // Nobody reads the output, and just-bash would send that of `$(…)` along with it.
     if (literal === 'exec' && args.length === 0) {
+      if (this.#substitutions > 0) {
+        check.push(harmless(this.#watcher.doubt(place, 'this redirection is not followed')))
+      }
       node.redirections = redirections.filter(
         ({ fd, operator }) => (fd ?? 1) > 2 || operator[0] === '<',
       )

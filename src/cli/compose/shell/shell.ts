@@ -331,6 +331,9 @@ export class Shell {
       return result(answer.status, answer.output)
     }
     if (program === 'sleep') this.#guesses.sleeps++
+    if (program === 'trap' && this.#watcher.functions.get(words[1] ?? '')?.some(isKafkaTool)) {
+      this.#guesses.doubt(place, 'a trap is not run')
+    }
     if (SUCCEEDS.test(program) && !speaksOfChanges(words.join(' '))) return result(0)
     const inner = innerCommand(words.slice(1))
     if (inner.length > 0) return this.#program(inner, place, child)
@@ -408,7 +411,10 @@ export class Shell {
       // Scripts call these two on files that may be missing.
       const hasFailed = (done.exitCode > 1 || done.stderr !== '') && !/^(ls|rm)$/.test(program)
       if (hasFailed) this.#guesses.doubt(place, `${program} fails here`)
-      this.#checkImitation(program, args, place, done.stdout)
+      const option = /^(sed|awk|jq|e?grep)$/.test(program) ? args.findIndex(isFileOption) : -1
+      const path = option === -1 ? undefined : posix.resolve(child.cwd, args[option + 1] ?? '')
+      const file = path === undefined ? undefined : await this.#files.read(path)
+      this.#checkImitation(program, file ? [...args, file.text] : args, place, done.stdout)
       return done
     }
     if (isLacking) this.#guesses.doubt(place, `this use of ${program} cannot be interpreted`)
@@ -447,6 +453,10 @@ function processOf({ exportedEnv = {}, cwd, stdin }: Context): Process {
 
 function originOf(path: string, source: string): Origin {
   return { path, placeAt: (line) => `${source} line ${line}` }
+}
+
+function isFileOption(word: string): boolean {
+  return /^(-[a-zA-Z]{0,9}f|--file|--from-file)$/.test(word)
 }
 
 function isUnknown(text: string): boolean {

@@ -1,0 +1,39 @@
+// The parameters that just-bash would misread, by itself or beside the hooks of a rewritten script.
+import type { SimpleCommandNode } from 'just-bash'
+import { expansion, fieldOf, STATUS, simple } from './syntax.ts'
+
+/** The fields of a node that name a parameter, in a word or in arithmetic. */
+const FIELDS = ['parameter', 'content', 'array']
+const SAVED_STATUSES = '__pipe_statuses'
+export const SAVED_STATUS = '__pipe_status'
+
+/** Turns `${MAP[$1]}` into `${MAP[${1}]}`, since just-bash expands only the latter. */
+export function braceSubscript(node: object): void {
+  for (const field of FIELDS) {
+    const text = fieldOf(node, field)
+    if (!/^\w+\[/.test(text)) continue
+    const braced = text.replace(/'[^']*'|\\.|\$([\d#@*])/g, (whole, name) =>
+      name === undefined ? whole : `\${${name}}`,
+    )
+    Reflect.set(node, field, braced)
+  }
+}
+
+/** Lets a node read the copy of `PIPESTATUS`, which no hook overwrites. Reports whether it does. */
+export function redirectPipeStatus(node: object): boolean {
+  const field = FIELDS.find((each) => /^PIPESTATUS\b/.test(fieldOf(node, each)))
+  if (field === undefined) return false
+  return Reflect.set(node, field, fieldOf(node, field).replace('PIPESTATUS', SAVED_STATUSES))
+}
+
+/** Returns the command that copies `PIPESTATUS`, and `$?` into `SAVED_STATUS`. */
+export function savingPipeStatus(): SimpleCommandNode {
+  const assignment = { type: 'Assignment', append: false } as const
+  return {
+    ...simple(),
+    assignments: [
+      { ...assignment, name: SAVED_STATUS, value: STATUS, array: null },
+      { ...assignment, name: SAVED_STATUSES, value: null, array: [expansion('PIPESTATUS[@]')] },
+    ],
+  }
+}
