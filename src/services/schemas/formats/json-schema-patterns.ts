@@ -107,7 +107,8 @@ function translated(pattern: string): string {
 }
 
 const OUTSIDE_CLASSES = new Map([
-  ['.', String.raw`[^\n\r\x{2028}\x{2029}]`],
+  // Without escapes, `.{1,1000}` stays below the limit of `compileRe2`.
+  ['.', '[^\n\r\u2028\u2029]'],
   ['\\s', `[${SPACES}]`],
   ['\\S', `[^${SPACES}]`],
 ])

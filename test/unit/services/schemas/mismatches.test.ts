@@ -212,6 +212,13 @@ describe('JSON Schema', () => {
     expect(fitting).not.toEqual([])
   })
 
+  it('repeats any character 1,000 times, but no line break', () => {
+    const schema = parsed('JSON', { pattern: '^.{1,1000}$' })
+    const texts = ['é'.repeat(1_000), 'é'.repeat(1_001), 'a\n', 'a\r', 'a\u2028', 'a\u2029', '']
+    const fitting = texts.filter((text) => !mismatchOf(schema, Buffer.from(JSON.stringify(text))))
+    expect(fitting).toEqual(texts.slice(0, 1))
+  })
+
   it.each(['^(?!a)b|c', '^(?!a)?b', '^(?=a)a(?!b)', '^(?=a'])('does not guess at %s', (pattern) => {
     expect(mismatchOf(parsed('JSON', { pattern }), Buffer.from('"c"'))?.message).toMatch(
       /lookaround/,
