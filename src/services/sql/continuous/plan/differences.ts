@@ -184,7 +184,7 @@ const DIFFERENCES: readonly Difference[] = [
   ofIntegers(/^AVG$/, 'SUM(x) / COUNT(x)'),
   {
     ...ofIntegers(/^(VAR_POP|VAR_SAMP|VARIANCE)$/, 'TRUNC(NAME(CAST(x AS DOUBLE)))'),
-    reason: 'NAME(x) of integers is an integer in Flink, and may be 1 higher before Flink 2.3',
+    reason: 'NAME(x) of integers is an integer in Flink, whose rounding may change it by 1',
   },
   ofIntegers(/^STDDEV(_POP|_SAMP)?$/, 'TRUNC(NAME(CAST(x AS DOUBLE)))'),
   {
