@@ -36,6 +36,7 @@ function onPlatformatic(settings) {
     return {
       group: 'billing',
       order: sendTo('orders'),
+      coordinatorId: () => consumer.coordinatorId,
       stop: () => consumer.close(true).then(() => producer.close()),
     }
   }

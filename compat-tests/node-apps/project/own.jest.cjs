@@ -11,8 +11,7 @@ async function play(start, pattern) {
     await broker.waitForGroup(app.group, 'Stable')
     await pattern({ broker, app, expect })
   } finally {
-    await app.stop()
-    await broker.close()
+    await app.stop().finally(() => broker.close())
   }
 }
 
