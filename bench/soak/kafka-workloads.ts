@@ -1,7 +1,7 @@
 // The topics of the soak, and the workloads that use Ottla's own Kafka client or Platformatic's.
 import { randomBytes } from 'node:crypto'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { platformaticModules } from '../../compat-tests/runner/toolchains.ts'
 import { alterConfigs, ResourceType } from '../../src/client/configs.ts'
 import { Consumer } from '../../src/client/consumer.ts'
@@ -130,8 +130,9 @@ async function firstOffset(
   }
 }
 
-const platformatic = await import(
-  pathToFileURL(join(platformaticModules(), '@platformatic/kafka/dist/index.js')).href
+// This client requires its APIs on demand. Beside an import, tsx would give them a second copy of it.
+const platformatic = createRequire(import.meta.url)(
+  join(platformaticModules(), '@platformatic/kafka/dist/index.js'),
 )
 
 /** A second stock client beside kafkajs, whose pauses after a kill are its own. */
