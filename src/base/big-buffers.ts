@@ -25,7 +25,7 @@ interface MaybePooled {
  * reused. A missing `release` only costs speed, since the garbage collector frees the block. A
  * surplus `release` is a serious bug: the memory is handed out again while it is still in use.
  */
-class BigBuffers {
+export class BigBuffers {
   /** The free blocks of each size class. Sizes double from `MIN_BLOCK_BYTES` on. */
   readonly #free: Buffer[][] = []
   #freeBytes = 0

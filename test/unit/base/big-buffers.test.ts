@@ -1,7 +1,13 @@
-import { describe, expect, it } from 'vitest'
-import { bigBuffers, POOLED_FROM_BYTES } from '../../../src/base/big-buffers.ts'
+import { beforeEach, describe, expect, it } from 'vitest'
+import { BigBuffers, POOLED_FROM_BYTES } from '../../../src/base/big-buffers.ts'
 
 describe('big buffers', () => {
+  // The pool of the process may hold blocks of the brokers of other files.
+  let bigBuffers: BigBuffers
+  beforeEach(() => {
+    bigBuffers = new BigBuffers()
+  })
+
   it('reuses a released block, but no block that is in use', () => {
     const first = bigBuffers.take(100_000)
     const second = bigBuffers.take(100_000)
@@ -56,6 +62,7 @@ describe('big buffers', () => {
   })
 
   it('does not pool very small buffers, nor very large ones without sweeps', () => {
+    bigBuffers.sweep()
     bigBuffers.dropSurplus()
     const small = bigBuffers.take(POOLED_FROM_BYTES - 1)
     const large = bigBuffers.take(5 * 1024 * 1024)
