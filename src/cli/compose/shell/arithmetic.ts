@@ -31,13 +31,12 @@ export function overflowTestOf(command: CommandNode): ((now: Variables) => boole
   return all.length === 0 ? undefined : (now) => all.some((it) => boundOf(it, now) === Infinity)
 }
 
-/** Reports whether arithmetic has `${MAP[$1]}`, which just-bash takes for 0 however it is spelled. */
-export function hasArgumentAsSubscript(command: CommandNode): boolean {
-  return ownNodes(command).some(
-    (node) =>
-      fieldOf(node, 'type') === 'ArithBracedExpansion' &&
-      /^\w+\[[^\]]{0,200}\$\{?[\d#@*]/.test(fieldOf(node, 'content')),
-  )
+/** Reports whether arithmetic has `${MAP[$1]}` for one of `maps`. just-bash takes that for 0. */
+export function hasArgumentAsKey(command: CommandNode, maps: ReadonlySet<string>): boolean {
+  return ownNodes(command).some((node) => {
+    const [, name = ''] = /^(\w+)\[[^\]]{0,200}\$\{?[\d#@*]/.exec(fieldOf(node, 'content')) ?? []
+    return maps.has(name)
+  })
 }
 
 function ownNodes(tree: unknown): object[] {

@@ -1,6 +1,6 @@
 // The parameters that just-bash would misread, by itself or beside the hooks of a rewritten script.
 import type { SimpleCommandNode } from 'just-bash'
-import { expansion, fieldOf, STATUS, simple } from './syntax.ts'
+import { expansion, fieldOf, isCommand, literalOf, STATUS, simple } from './syntax.ts'
 
 /** The fields of a node that name a parameter, in a word or in arithmetic. */
 const FIELDS = ['parameter', 'content', 'array']
@@ -17,6 +17,14 @@ export function braceSubscript(node: object): void {
     )
     Reflect.set(node, field, braced)
   }
+}
+
+/** Returns the names of the associative arrays that a node declares. */
+export function mapsDeclaredBy(node: object): string[] {
+  if (!isCommand(node) || !/^(declare|local|typeset)$/.test(literalOf(node.name) ?? '')) return []
+  const words = node.args.map(({ parts }) => fieldOf(parts[0] ?? {}, 'value'))
+  if (!words.some((word) => word.startsWith('-') && word.includes('A'))) return []
+  return words.flatMap((word) => /^\w+/.exec(word)?.[0] ?? [])
 }
 
 /** Lets a node read the copy of `PIPESTATUS`, which no hook overwrites. Reports whether it does. */

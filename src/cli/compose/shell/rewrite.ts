@@ -3,8 +3,14 @@
 // also mends where just-bash differs from bash: a command's name is split into words, `exec` ends
 // the script, `&` and `|` start subshells, and `set -e` spares `$(…)` and the left of `&&` or `||`.
 import type { CommandNode, ScriptNode, SimpleCommandNode, StatementNode, WordNode } from 'just-bash'
-import { hasArgumentAsSubscript, overflowTestOf } from './arithmetic.ts'
-import { braceSubscript, redirectPipeStatus, SAVED_STATUS, savingPipeStatus } from './parameters.ts'
+import { hasArgumentAsKey, overflowTestOf } from './arithmetic.ts'
+import {
+  braceSubscript,
+  mapsDeclaredBy,
+  redirectPipeStatus,
+  SAVED_STATUS,
+  savingPipeStatus,
+} from './parameters.ts'
 import {
   branch,
   fieldOf,
@@ -61,6 +67,8 @@ export interface Watcher {
   /** The functions that any script has defined, with the names of the commands in them. */
   readonly functions: Map<string, readonly string[]>
   readonly definitions: Map<string, CommandNode>
+  /** The names of the associative arrays that any script declares. */
+  readonly maps: Set<string>
   exportFunctions(names: readonly string[]): void
   /** Returns a command that notes a doubt, if it `applies` to the variables at that time. */
   doubt(
@@ -108,6 +116,7 @@ export class Rewriter {
     let isRead = false
     for (const node of nodesIn(statements)) {
       braceSubscript(node)
+      for (const map of mapsDeclaredBy(node)) this.#watcher.maps.add(map)
       if (redirectPipeStatus(node)) this.#readsPipeStatus = true
       if (/^BASH_SOURCE(\[0\])?$/.test(fieldOf(node, 'parameter'))) {
         isRead = Reflect.set(node, 'parameter', name)
@@ -186,14 +195,12 @@ export class Rewriter {
     if (overflows === undefined) return []
     const line = (this.#substitutions === 0 && lineOf(node)) || this.#line
     const place = this.#origin.placeAt(line)
-    const doubt = hasArgumentAsSubscript(node)
-      ? this.#watcher.doubt(place, 'an element of an array may be misread in this arithmetic')
-      : this.#watcher.doubt(
-          place,
-          'this arithmetic may need more bits than the interpreter has',
-          overflows,
-        )
-    return [harmless(doubt)]
+    const { doubt, maps } = this.#watcher
+    const misreads = () => hasArgumentAsKey(node, maps)
+    return [
+      doubt(place, 'this arithmetic may need more bits than the interpreter has', overflows),
+      doubt(place, 'an element of an array is misread in this arithmetic', misreads),
+    ].map(harmless)
   }
 
   #command(node: CommandNode): CommandNode {

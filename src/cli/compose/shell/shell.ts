@@ -131,6 +131,7 @@ export class Shell {
     return {
       functions: new Map(),
       definitions: new Map(),
+      maps: new Set(),
       exportFunctions: (names) => this.#exported.push(...names),
       doubt: (place, cause, applies = () => true) =>
         interpreter.command(([status = ''], { env }) => {
