@@ -11,6 +11,7 @@ import { orKafkaError } from '../../broker/api/responses.ts'
 import {
   readAssignment,
   readSubscribedTopics,
+  readSubscription,
   withPartitions,
 } from '../../broker/group/consumer/embedded-protocol.ts'
 import { type Call, type Disturber, runThen, topicNameOf } from './disturber.ts'
@@ -99,6 +100,7 @@ export class FeignedRebalances {
     const rebalance = member && this.#running.get(member)
     const { latest } = this.#generationOf(`${memberId} ${groupId}`)
     if (rebalance !== undefined && latest?.sync !== undefined && (await isCurrent(call, latest))) {
+      if (member && hasDroppedAssignment(member, rebalance, request)) rebalance.returnsMs = Infinity
       rebalance.awaits = 'sync'
       if (request.groupInstanceId === null) leaveOnDisconnect(context, groupId, memberId)
       return { ...latest.join, skipAssignment: false }
@@ -206,6 +208,23 @@ export class FeignedRebalances {
       .filter(({ partitions }) => partitions.length > 0)
     return { topicPartitions }
   }
+}
+
+/**
+ * Reports whether a member that joins may still have the partitions that were taken. kafka-python
+ * drops an assignment that comes between two polls, and joins again with its old positions.
+ */
+function hasDroppedAssignment(
+  { client, protocol }: Member,
+  { awaits, taken }: Rebalance,
+  { protocols: [first] }: JoinGroupRequest,
+): boolean {
+  if (client !== 'kafka-python' || awaits !== 'return') return false
+  if (protocol === 'eager') return true
+  const { ownedPartitions = [] } = (first && readSubscription(first.metadata)) ?? {}
+  return ownedPartitions.some(({ topic, partitions }) =>
+    partitions.some((index) => taken.has(`${topic}-${index}`)),
+  )
 }
 
 /** Reports whether the coordinator is content with the member, and its assignment would stay. */

@@ -67,6 +67,7 @@ export class Fetches {
       }
     }
     const member = members.fetchingOver(context.caller)
+    const sentMs = this.#earliestSendMs(context, member)
     if (member !== undefined) rejoins.noteFetch(context, member)
     if (member?.failsNextFetch) {
       member.failsNextFetch = false
@@ -75,7 +76,17 @@ export class Fetches {
     const isShort =
       member !== undefined && this.#mayHaveToRejoin(member) && !this.#risksSession(member, call)
     const waitMs = Math.min(request.maxWaitMs, isShort ? SHORT_WAIT_MS : Infinity)
-    return this.#answer(call, member, this.#disturber.clock.monotonicMs() + waitMs)
+    return this.#answer(call, member, sentMs, this.#disturber.clock.monotonicMs() + waitMs)
+  }
+
+  /**
+   * Returns the earliest time at which a member may have sent a fetch. In a cluster,
+   * it goes on fetching from the other nodes while it rejoins, and its SyncGroup may overtake a fetch.
+   */
+  #earliestSendMs(context: RequestContext, member: Member | undefined): number {
+    const mayBeOvertaken = member && isCluster(context) && this.#parts.rejoins.concerns(member)
+    const previousMs = mayBeOvertaken ? member.fetchedMs.get(context.caller) : undefined
+    return previousMs ?? this.#disturber.clock.monotonicMs()
   }
 
   #mayHaveToRejoin(member: Member): boolean {
@@ -95,17 +106,17 @@ export class Fetches {
   #answer(
     call: Call<'Fetch'>,
     member: Member | undefined,
+    sentMs: number,
     untilMs: number,
   ): Promise<HandlerResult<'Fetch'>> {
     const { context, request } = call
     const leftMs = () => Math.ceil(untilMs - this.#disturber.clock.monotonicMs())
-    const assignedMs = member?.assignedMs
     const maxWaitMs = Math.min(Math.max(leftMs(), 0), request.maxWaitMs)
     return runThen({ ...call, request: { ...request, maxWaitMs } }, async (response) => {
       const filled = partitionsOf(response).filter(hasRecords)
       // kafkajs would take the answer to a fetch from before its rejoin, and so skip records.
       const isOutdated =
-        member?.client === 'kafkajs' && member.isAimedAt && member.assignedMs !== assignedMs
+        member?.client === 'kafkajs' && member.isAimedAt && member.assignedMs > sentMs
       const rules = new Map<Member, DeliveryRule>()
       for (const fetched of filled) {
         if (isOutdated) replaceRecords(fetched, [])
@@ -119,7 +130,7 @@ export class Fetches {
       const mustWait =
         goesOn && leftMs() > 0 && !context.caller.closed && !context.caller.waitingApi
       // kafka-go takes an early answer without records for a broken one.
-      if (mayRepeat && mustWait) return this.#answer(call, member, untilMs)
+      if (mayRepeat && mustWait) return this.#answer(call, member, sentMs, untilMs)
       if (clientOf(context) === 'kafka-go') for (const it of filled) endAtFetchOffset(it)
       // Only a throttled response may have no records at all although there are some (KIP-74).
       return { ...response, throttleTimeMs: 1 }

@@ -1,6 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished } from 'vitest'
 import type { ApiName, RequestDrafts, Responses } from '#protocol'
+import { readAssignment } from '../../../../src/broker/group/consumer/embedded-protocol.ts'
 import type { Finding } from '../../../../src/embed/check/findings.ts'
 import type { EmbeddedKafka, StartBrokerOptions } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
@@ -61,6 +62,8 @@ export class Consumer {
   readonly #raw: RawClient
   readonly #clientId: string
   member = { groupId: 'billing', memberId: '', generationId: -1 }
+  /** The topics in its latest assignment. */
+  assigned: string[] = []
 
   static async of({ port }: { readonly port: number }, clientId = 'app'): Promise<Consumer> {
     return new Consumer(await RawClient.connect(port, HOST), clientId)
@@ -90,11 +93,28 @@ export class Consumer {
     pollMs = 30_000,
     /** The topics that it gives to itself and to each other member, if it is the leader. */
     gives = { own: [] as string[], others: [] as string[] },
+    /** The topics whose first partition it claims to have. */
+    owned = undefined as string[] | undefined,
   } = {}) {
     const { groupId } = this.member
     await this.send('FindCoordinator', 1, { key: groupId, keyType: 0 })
     const names = topics.flatMap((name) => [0, name.length, ...Buffer.from(name)])
-    const metadata = Buffer.from([0, 0, 0, 0, 0, topics.length, ...names, 0, 0, 0, 0])
+    const claims = owned ? assignmentOf(owned).subarray(2, -4) : []
+    const version = owned ? 1 : 0
+    const metadata = Buffer.from([
+      0,
+      version,
+      0,
+      0,
+      0,
+      topics.length,
+      ...names,
+      0,
+      0,
+      0,
+      0,
+      ...claims,
+    ])
     const { errorCode, memberId, generationId, members } = await this.send('JoinGroup', 3, {
       ...{ groupId, memberId: this.member.memberId, protocolType: 'consumer' },
       ...{
@@ -109,7 +129,8 @@ export class Consumer {
       memberId: each.memberId,
       assignment: assignmentOf(each.memberId === memberId ? gives.own : gives.others),
     }))
-    await this.send('SyncGroup', 2, { ...this.member, assignments })
+    const { assignment } = await this.send('SyncGroup', 2, { ...this.member, assignments })
+    this.assigned = readAssignment(assignment)?.assignedPartitions.map(({ topic }) => topic) ?? []
     return this
   }
 
