@@ -9,14 +9,12 @@ export const SAVED_STATUS = '__pipe_status'
 
 /** Turns `${MAP[$1]}` into `${MAP[${1}]}`, since just-bash expands only the latter. */
 export function braceSubscript(node: object): void {
-  for (const field of FIELDS) {
-    const text = fieldOf(node, field)
-    if (!/^\w+\[/.test(text)) continue
-    const braced = text.replace(/'[^']*'|\\.|\$([\d#@*])/g, (whole, name) =>
-      name === undefined ? whole : `\${${name}}`,
-    )
-    Reflect.set(node, field, braced)
-  }
+  const text = fieldOf(node, 'parameter')
+  if (!/^\w+\[/.test(text)) return
+  const braced = text.replace(/'[^']*'|\\.|\$([\d#@*])/g, (whole, name) =>
+    name === undefined ? whole : `\${${name}}`,
+  )
+  Reflect.set(node, 'parameter', braced)
 }
 
 /** Returns the names of the associative arrays that a node declares. */
