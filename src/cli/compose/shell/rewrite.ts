@@ -102,6 +102,8 @@ export class Rewriter {
   /** In a substitution, lines count from its start, so that of the outer command stays. */
   #substitutions = 0
   #backgrounds = 0
+  /** The number of enclosing blocks whose output goes to a file. */
+  #redirected = 0
   /** Whether the innermost loop only waits. */
   #isWaiting = true
   #readsPipeStatus = false
@@ -233,9 +235,14 @@ export class Rewriter {
         return definition
       }
       case 'Group':
-      case 'Subshell':
+      case 'Subshell': {
         this.#substitute(node.redirections)
-        return { ...node, body: this.#block(node.body) }
+        const depth = node.redirections.some(writesFile) ? 1 : 0
+        this.#redirected += depth
+        const body = this.#block(node.body)
+        this.#redirected -= depth
+        return { ...node, body }
+      }
       default: {
         const begin = this.#begin(node)
         this.#substitute(node)
@@ -256,9 +263,13 @@ export class Rewriter {
     if (/^(local|declare)$/.test(literal) && option === '-n') {
       check.push(harmless(this.#watcher.doubt(place, 'a reference to a variable may be misread')))
     }
+    const isOutputKept = this.#substitutions + this.#redirected > 0
+    if (literal === 'trap' && isOutputKept && this.#prints(args[0])) {
+      check.push(harmless(this.#watcher.doubt(place, 'a trap is not run')))
+    }
     // Nobody reads the output, and just-bash would send that of `$(…)` along with it.
     if (literal === 'exec' && args.length === 0) {
-      if (this.#substitutions > 0) {
+      if (isOutputKept) {
         check.push(harmless(this.#watcher.doubt(place, 'this redirection is not followed')))
       }
       node.redirections = redirections.filter(
@@ -291,6 +302,14 @@ export class Rewriter {
         ? [...check, harmless(this.#watcher.expanding(slot, place))]
         : check
     return { ...group(...before, harmless(resolver), statement(slot)), redirections }
+  }
+
+  /** Reports whether the action of a trap, which may be the name of a function, prints something. */
+  #prints(word: WordNode | undefined): boolean {
+    const action = [...nodesIn(word)].map((part) => fieldOf(part, 'value')).join('')
+    if (action.includes('>&2')) return false
+    const commands = this.#watcher.functions.get(action) ?? action.split(/[\s;]+/)
+    return commands.some((command) => /^(echo|printf|cat)$/.test(command))
   }
 
   #if(node: NodeOf<'If'>): CommandNode {
@@ -464,4 +483,9 @@ function actionsIn(tree: unknown, isBreakQuiet = true): string[] {
     const givesUp = /^(exit|return)$/.test(name) && /^[1-9]/.test(literalOf(node.args[0]) ?? '')
     return givesUp || name === '[' || name === 'test' ? [] : name
   })
+}
+
+function writesFile({ fd, operator, target }: CommandNode['redirections'][number]): boolean {
+  const isDevice = target.type === 'Word' && literalOf(target)?.startsWith('/dev/')
+  return (fd ?? 1) === 1 && /^&?>[>|]?$/.test(operator) && !isDevice
 }
