@@ -183,7 +183,8 @@ describe.each([
     await expect(broker).not.toReceiveRecord('invoices')
     expect(warned()).toBe('')
     const looking = expect(broker).not.toReceiveRecord('invoices', { value: 'bill' })
-    await repeatedDuring(looking, () => broker.produce('invoices', ['beat']))
+    // A flood of records would keep the consumer in this process from fetching.
+    await repeatedDuring(looking, () => broker.produce('invoices', ['beat']).then(() => sleep(20)))
     expect(warned()).toMatch(/passes after \d{4} ms, but .*\n.*still writes to invoices/)
   })
 })
