@@ -13,7 +13,7 @@ jobs:
         with: { python-version: '3.15' }
       - uses: actions/setup-java@v4
         with: { distribution: temurin, java-version: 25 }
-      - run: npm install --global ./ottla-0.8.0.tgz
+      - run: npm install --global ./ottla-0.9.0.tgz
       - run: npm install && pip install -r requirements.txt
       - run: ottla run --nodes ${{ matrix.nodes }} -- npm test
       - run: ottla run --nodes ${{ matrix.nodes }} -- pytest
