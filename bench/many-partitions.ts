@@ -13,7 +13,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import type { ClusterStatus } from '../src/cli/local-cluster/cluster-status.ts'
 import type { NodeView } from '../src/cli/local-cluster/node-process.ts'
 import { RemoteControl } from '../src/cli/local-cluster/remote-control.ts'
-import { NodeDisk } from '../src/env/node/disk.ts'
+import { NodeDisk } from '../src/env/node/disk/disk.ts'
 import { pause, processorMs, residentMegabytes, temporaryFolder } from './measuring.ts'
 import { stopped } from './processes.ts'
 

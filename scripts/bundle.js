@@ -366,9 +366,12 @@ const bundles = await Promise.all([
     entryPoints: ['src/embed/runners/broker-process.ts'],
     outfile: 'dist/broker-process.js',
   }),
-  ...['http-thread', 'watchdog-thread'].map((name) =>
-    build({ ...options, entryPoints: [`src/env/node/${name}.ts`], outfile: `dist/${name}.js` }),
-  ),
+  build({
+    ...options,
+    entryPoints: ['src/env/node/http/http-thread.ts', 'src/env/node/process/watchdog-thread.ts'],
+    entryNames: '[name]',
+    outdir: 'dist',
+  }),
   // Vitest exists only as an ES module.
   ...['vitest', 'vitest-setup'].map((name) =>
     build({

@@ -7,7 +7,7 @@ import { ApiKey } from '../protocol/generated/api-keys.ts'
 import { ErrorCode } from '../protocol/generated/errors.ts'
 
 const SPECIFIER = /(from |import\(|import )['"](\.[^'"]*|ottla|#[^'"]*)['"]/g
-const PROTOCOL_NAMES = 'src/embed/protocol-names.ts'
+const PROTOCOL_NAMES = 'src/embed/contract/protocol-names.ts'
 
 /**
  * Writes the declarations of the entry points into `dist`, and those that they import. `entries`

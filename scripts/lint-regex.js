@@ -15,7 +15,10 @@ const BUILT_AT_RUN_TIME = {
   'src/config/config-providers.ts': [1, OF_THE_OPERATOR],
   'src/security/principal-mapping.ts': [2, OF_THE_OPERATOR],
   'src/embed/remote/tagged-json.ts': [1, 'the rule of a fault, as in admin-routes.ts'],
-  'src/embed/admin-routes.ts': [1, 'the rule of a fault, from a test that can stop the broker too'],
+  'src/embed/admin/admin-routes.ts': [
+    1,
+    'the rule of a fault, from a test that can stop the broker too',
+  ],
   'src/services/connect/postgres/sink/values/fit-number.ts': [1, ONLY_COUNTS],
   'src/services/connect/postgres/sink/values/fit-time.ts': [2, ONLY_COUNTS],
   'src/services/connect/postgres/source/patterns.ts': [2, IN_CONNECTOR],

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { EmbeddedBroker } from '../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../src/embed/contract/contract.ts'
 import { filesBelow } from './live-folder.ts'
 
 /** The options of `startBroker` for the services that store secrets. */

@@ -1,6 +1,6 @@
 import { pino } from 'pino'
 import type { Socket } from '../../src/env/env.ts'
-import { NodeNetwork } from '../../src/env/node/network.ts'
+import { NodeNetwork } from '../../src/env/node/net/network.ts'
 
 export interface RawHandler {
   /**

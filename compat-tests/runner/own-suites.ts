@@ -50,6 +50,7 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
   'embed/chaos': ['tests-embed', 'bugs'],
   'embed/check': ['tests-embed', 'bugs'],
   'embed/consumers': ['tests-embed', 'running-apps'],
+  'embed/waits': ['tests-embed', 'running-apps'],
   'embed/runners': ['tests-embed', 'runtimes-part'],
   env: ['tests-others', 'sim-broker'],
   'env/node': ['tests-others', 'disk-kill', 'kafkajs-node20'],

@@ -86,7 +86,7 @@ export const SPRING = [
   'deploy/maven/',
   'examples/spring/',
   'src/cli/commands/',
-  'src/embed/admin-',
+  'src/embed/admin/',
   ...own('spring/'),
 ]
 export const RUNTIMES = [...PACKAGE, 'src/env/node/', 'src/embed/runners/', ...own('runtimes/')]

@@ -661,7 +661,7 @@ const release: readonly Row[] = [
     what: 'the recipes for Testcontainers in Java, Python, Go and Node, under ottla run',
     paths: [
       'docs/guides/testcontainers.md',
-      'src/embed/admin-brokers.ts',
+      'src/embed/admin/admin-brokers.ts',
       ...own('containers/without-docker.ts', 'containers/recipes/'),
     ],
     needs: [
@@ -1029,7 +1029,7 @@ const release: readonly Row[] = [
     ...paths.SERVICES,
     ...paths.GATEWAYS,
     'src/security/',
-    'src/embed/admin-',
+    'src/embed/admin/',
   ]),
   tests('tests-cli', [...below('src', 'cli/', 'config/', 'embed/', 'launch/'), ...paths.PACKAGE]),
   tests('tests-import-restore', [...paths.LOG, ...broker('backup/')]),
@@ -1075,7 +1075,7 @@ const release: readonly Row[] = [
   {
     name: 'sockets',
     what: 'the contract of sockets, with 100 random runs',
-    paths: ['src/env/node/network', 'test/unit/env/socket-contract.test.ts'],
+    paths: ['src/env/node/net/', 'test/unit/env/socket-contract.test.ts'],
     program: () =>
       withVariables({ ...ofCommit(), OTTLA_TEST_RUNS: '100' })(
         npmTest('test:any', 'socket-contract'),
@@ -1132,7 +1132,7 @@ const release: readonly Row[] = [
     paths: [
       ...broker('server/', 'replica/fetch/'),
       ...below('src/config', 'memory-account.ts', 'memory-budgets.ts', 'node-memory.ts'),
-      ...below('src/env/node', 'heap-use.ts', 'memory-watch.ts'),
+      ...below('src/env/node/memory', 'heap-use.ts', 'memory-watch.ts'),
     ],
     runs: 'alone',
     program: () => commands('a watched process', 'npx tsx bench/small-container.ts --short'),
@@ -1196,13 +1196,13 @@ const search: readonly Row[] = [
   runningApps(
     'running-apps-table',
     'running services that seek, assign, throw or run in parallel',
-    ['src/embed/consumers/', ...own('running-apps/', 'go/billing/')],
+    ['src/embed/consumers/', 'src/embed/waits/', ...own('running-apps/', 'go/billing/')],
     'table',
   ),
   runningApps(
     'running-apps-spark',
     'the tests of running-apps on a streaming query of Spark',
-    ['src/embed/consumers/', ...own('running-apps/', 'java/spark-pom.xml')],
+    ['src/embed/consumers/', 'src/embed/waits/', ...own('running-apps/', 'java/spark-pom.xml')],
     'spark',
   ),
 ]

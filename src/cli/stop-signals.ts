@@ -1,4 +1,4 @@
-import type { StopSignal } from '../env/node/stop-requests.ts'
+import type { StopSignal } from '../env/node/process/stop-requests.ts'
 
 /** The exit code that shells expect from a program interrupted by Ctrl-C. */
 const INTERRUPTED = 130

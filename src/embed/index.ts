@@ -1,6 +1,5 @@
-import { watchForStarvation } from '../env/node/starvation.ts'
-import { BYTES, COUNT, FLAG, listOf, objectOf, required, TEXT } from './checked-options.ts'
-import { RunningCluster } from './cluster/running-cluster.ts'
+import { watchForStarvation } from '../env/node/process/starvation.ts'
+import { OPEN_ADMIN_PORT } from './admin/open-admin-port.ts'
 import type {
   ConnectBrokerOptions,
   FaultWait,
@@ -11,16 +10,17 @@ import type {
   StartCluster,
   StartClusterOptions,
   TestIsolation,
-} from './contract.ts'
-import { OPEN_ADMIN_PORT } from './open-admin-port.ts'
-import { RunningBroker } from './running-broker.ts'
-import type { KafkaParts } from './running-kafka.ts'
-import { checkedArguments } from './signatures.ts'
-import { startParts } from './start-kafka.ts'
-import { START_OPTIONS } from './start-options.ts'
-import { PROPERTIES, TOPICS } from './topic-fields.ts'
+} from './contract/contract.ts'
+import { BYTES, COUNT, FLAG, listOf, objectOf, required, TEXT } from './options/checked-options.ts'
+import { checkedArguments } from './options/signatures.ts'
+import { START_OPTIONS } from './options/start-options.ts'
+import { PROPERTIES, TOPICS } from './options/topic-fields.ts'
+import { RunningBroker } from './running/running-broker.ts'
+import { RunningCluster } from './running/running-cluster.ts'
+import type { KafkaParts } from './running/running-kafka.ts'
+import { startParts } from './running/start-kafka.ts'
 
-export * from './contract.ts'
+export * from './contract/contract.ts'
 
 const OF_BROKER = objectOf<StartBrokerOptions>({ snapshot: BYTES, ...START_OPTIONS })
 const OF_CLUSTER = objectOf<StartClusterOptions>({
@@ -96,6 +96,6 @@ async function startHere<Kafka extends RunningBroker | RunningCluster>(
   const kafka = new Running(parts)
   const hasFiles = typeof options.storage === 'object'
   kafka.on('closed', watchForStarvation(parts.instruments.machineClock, hasFiles))
-  const value = async () => (await import('./admin-port.ts')).openAdminPort(kafka, parts)
+  const value = async () => (await import('./admin/admin-port.ts')).openAdminPort(kafka, parts)
   return Object.defineProperty(kafka, OPEN_ADMIN_PORT, { value })
 }

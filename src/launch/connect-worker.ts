@@ -1,7 +1,7 @@
 // The entry of dist/connect-worker.js, the process of one connector.
 import { NodeClock } from '../env/node/clock.ts'
-import { nodeHttp } from '../env/node/http.ts'
-import { NodeNetwork } from '../env/node/network.ts'
+import { nodeHttp } from '../env/node/http/http.ts'
+import { NodeNetwork } from '../env/node/net/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { openObjectStore } from '../env/node/stores/open-store.ts'
 import { quietLogger } from '../env/quiet-logger.ts'

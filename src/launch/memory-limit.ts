@@ -7,9 +7,9 @@ import { MEMORY_KEY, STORE_KEY } from '../config/memory-budgets.ts'
 import type { NodeMemory } from '../config/node-memory.ts'
 import type { Disk } from '../env/env.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
-import { oldSpaceLimit } from '../env/node/heap-use.ts'
-import { keepMemoryWithin } from '../env/node/memory-watch.ts'
-import { machineMemory, usableMemoryBytes } from '../env/node/usable-memory.ts'
+import { oldSpaceLimit } from '../env/node/memory/heap-use.ts'
+import { keepMemoryWithin } from '../env/node/memory/memory-watch.ts'
+import { machineMemory, usableMemoryBytes } from '../env/node/memory/usable-memory.ts'
 import { hostedServices } from './services.ts'
 
 /** Returns the configuration of a node that shares this machine with `nodeCount` - 1 others. */

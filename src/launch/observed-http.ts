@@ -1,5 +1,5 @@
 import type { Http } from '../env/env.ts'
-import { nodeHttp } from '../env/node/http.ts'
+import { nodeHttp } from '../env/node/http/http.ts'
 
 /** Returns the HTTP of Node, whose ports call `onClient` each time a client uses them. */
 export function observedHttp(onClient: () => void): Http {

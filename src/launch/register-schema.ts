@@ -1,6 +1,6 @@
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { startWorker } from '../env/node/worker-process.ts'
+import { startWorker } from '../env/node/process/worker-process.ts'
 import { Registry } from '../services/registry/registry.ts'
 import { RegistryError } from '../services/schemas/registry-error.ts'
 import type { Schema, StoredSchema } from '../services/schemas/schema.ts'

@@ -10,7 +10,7 @@ import { unquote } from '../config/settings.ts'
 import { splitList } from '../config/value.ts'
 import { keyOfVariable, type UnusedVariables } from '../config/variable-names.ts'
 import { sourceOf, type Variables } from '../config/variable-reader.ts'
-import { readConfigFile } from '../env/node/config-file.ts'
+import { readConfigFile } from '../env/node/disk/config-file.ts'
 import { CLIENT_TIMEOUT_MS } from './node-client.ts'
 import type { Standalone } from './standalone.ts'
 

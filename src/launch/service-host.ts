@@ -5,7 +5,7 @@ import { errorText } from '../base/error-text.ts'
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { type Clock, NetworkError, type StartWorker } from '../env/env.ts'
-import { startWorker as startProcess } from '../env/node/worker-process.ts'
+import { startWorker as startProcess } from '../env/node/process/worker-process.ts'
 import { AuditLog } from '../security/audit-log.ts'
 import { SharedSchemas } from '../services/schemas/shared-schemas.ts'
 import type {

@@ -1,6 +1,6 @@
 // The entry of dist/sql-worker.js, the only process of a server that loads DuckDB.
 import { NodeClock } from '../env/node/clock.ts'
-import { NodeNetwork } from '../env/node/network.ts'
+import { NodeNetwork } from '../env/node/net/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
 import { serveParent } from '../services/jobs/serve-parent.ts'

@@ -8,9 +8,9 @@ import { strayListenerKeys, usesTls } from '../config/listeners.ts'
 import { hasRole } from '../config/node-roles.ts'
 import type { Clock, Disk, Env } from '../env/env.ts'
 import { NodeClock } from '../env/node/clock.ts'
-import { readConfigFile, readConfigFileAsync } from '../env/node/config-file.ts'
-import { nodeHttp } from '../env/node/http.ts'
-import { keptAlive } from '../env/node/kept-alive.ts'
+import { readConfigFile, readConfigFileAsync } from '../env/node/disk/config-file.ts'
+import { nodeHttp } from '../env/node/http/http.ts'
+import { keptAlive } from '../env/node/process/kept-alive.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import { listenerOf, openBesideSecured, warnOfOpenPorts } from './access-rule.ts'
 import { boundSettings } from './bound-settings.ts'
@@ -226,7 +226,7 @@ async function metricsPortOf(config: BrokerConfig): Promise<MetricsPort | undefi
   const port = config.get('ottla.metrics.port')
   if (port === null) return undefined
   const { MetricsPort } = await import('./metrics-port.ts')
-  const { watchProcess } = await import('../env/node/process-figures.ts')
+  const { watchProcess } = await import('../env/node/process/process-figures.ts')
   return new MetricsPort(port, new NodeClock(), watchProcess())
 }
 

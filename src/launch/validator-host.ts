@@ -1,6 +1,6 @@
 import type { StartSchemaValidator } from '../broker/replica/produce/schema-checks.ts'
 import { KafkaClient } from '../client/kafka-client.ts'
-import { startWorker } from '../env/node/worker-process.ts'
+import { startWorker } from '../env/node/process/worker-process.ts'
 import { BatchValidator } from '../services/schemas/validation/batch-validator.ts'
 import { nodeClientOptions } from './node-client.ts'
 

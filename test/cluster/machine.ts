@@ -5,7 +5,7 @@ import { clusterSettings, type Membership } from '../../src/config/cluster-nodes
 import { ControllableNetwork } from '../../src/env/controllable/network.ts'
 import type { Clock, Listener, Network, Timer } from '../../src/env/env.ts'
 import { NodeClock } from '../../src/env/node/clock.ts'
-import { NodeNetwork } from '../../src/env/node/network.ts'
+import { NodeNetwork } from '../../src/env/node/net/network.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
 import { openObjectStore } from '../../src/env/node/stores/open-store.ts'
 import { PauseAwareClock } from '../../src/env/pause-aware-clock.ts'

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { pino } from 'pino'
 import { NodeClock } from '../../src/env/node/clock.ts'
-import { NodeNetwork } from '../../src/env/node/network.ts'
+import { NodeNetwork } from '../../src/env/node/net/network.ts'
 import { Client } from '../sim/client.ts'
 
 const main = fileURLToPath(new URL('../../dist/main.js', import.meta.url))

@@ -4,7 +4,7 @@ import { reportPartition } from '../../src/broker/log/inspection/partition-repor
 import { SegmentWalk } from '../../src/broker/log/inspection/segment-walk.ts'
 import { WalReport } from '../../src/broker/log/inspection/wal-report.ts'
 import { fileName } from '../../src/broker/log/segments/file-names.ts'
-import { NodeDisk } from '../../src/env/node/disk.ts'
+import { NodeDisk } from '../../src/env/node/disk/disk.ts'
 import { baseOffsetOf } from '../../src/records/batch.ts'
 
 const TORN_BYTES = 30

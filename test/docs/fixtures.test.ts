@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { CLEAR, WAIT_FOR_CONSUMER } from '../../src/embed/signatures.ts'
+import { CLEAR, WAIT_FOR_CONSUMER } from '../../src/embed/options/signatures.ts'
 import { readPage, section } from './markdown.ts'
 
 // The suite running-apps of compat-tests runs these examples.

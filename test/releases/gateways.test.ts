@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import type { EmbeddedBroker } from '../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../src/embed/contract/contract.ts'
 import { built } from '../unit/cli/process.ts'
 import { extract } from './archives.ts'
 import {

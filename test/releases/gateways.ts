@@ -1,5 +1,5 @@
 import { connect } from 'mqtt'
-import type { EmbeddedBroker } from '../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../src/embed/contract/contract.ts'
 import { libraryOf, SETTINGS } from './deployments.ts'
 
 // What the recording of format 6 and its test have in common.

@@ -1,5 +1,5 @@
 import { pathToFileURL } from 'node:url'
-import type { EmbeddedBroker } from '../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../src/embed/contract/contract.ts'
 import { libraryOf, SETTINGS } from './deployments.ts'
 
 // What the recording of format 5 and its test have in common.

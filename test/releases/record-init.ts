@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startBroker } from '../../src/embed/index.ts'
 import { readInit } from '../../src/embed/init/init-host.ts'
-import { fill } from '../../src/embed/init-option.ts'
+import { fill } from '../../src/embed/running/init-option.ts'
 import { archive } from './archives.ts'
 import { writeInit } from './init.ts'
 

@@ -91,7 +91,7 @@ function requestsFor(table: readonly Route<unknown>[]): string[] {
 async function routes(): Promise<Surface['routes']> {
   const found = {
     // The routes of further brokers repeat the others.
-    admin: requestsFor((await load('src/embed/admin-api.ts')).adminApi().routes).filter(
+    admin: requestsFor((await load('src/embed/admin/admin-api.ts')).adminApi().routes).filter(
       (route) => !route.includes('/brokers/1/'),
     ),
     metrics: [...requestsFor((await load('src/launch/probes.ts')).probeRoutes()), 'GET /metrics'],

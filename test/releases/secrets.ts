@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { EmbeddedBroker } from '../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../src/embed/contract/contract.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
 import { Keyring } from '../../src/security/keyring.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { EmbeddedBroker } from '../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../src/embed/contract/contract.ts'
 import { libraryOf, SETTINGS } from './deployments.ts'
 
 // What the recordings of tiered nodes and their test have in common.

@@ -1,4 +1,4 @@
-import type { EmbeddedBroker } from '../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../src/embed/contract/contract.ts'
 import { libraryOf, SETTINGS } from './deployments.ts'
 
 // What the recordings of webhooks and their tests have in common.

@@ -149,7 +149,8 @@ describe('conventions', () => {
       'src/broker/quorum/raft.ts': 'one state machine, whose safety is judged as a whole',
       'src/config/keys/group.ts': 'a table of keys',
       'src/config/keys/log.ts': 'a table of keys',
-      'src/embed/contract.ts': 'the published types of the library, with their documentation',
+      'src/embed/contract/contract.ts':
+        'the published types of the library, with their documentation',
     }
     const long = sourcesBelow('src').filter(({ text }) => text.trimEnd().split('\n').length > 600)
     expect(long.map(({ path }) => path).sort()).toEqual(Object.keys(exceptions))

@@ -26,7 +26,7 @@ const UNLIMITED = {
     'src/services/input/input-format.ts',
   ],
   'what a test reads from its own broker': [
-    'src/embed/gateway-call.ts',
+    'src/embed/contract/gateway-call.ts',
     'src/embed/records/stored-record.ts',
   ],
   'a body of at most 64 KiB, or what was stored from one': [

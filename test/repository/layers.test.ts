@@ -29,6 +29,20 @@ const layersIn: Record<string, string[][]> = {
     ['quorum', 'coordinator', 'quota', 'tiered'],
     ['log', 'metadata', 'peer'],
   ],
+  'src/embed': [
+    ['runners'],
+    ['index.ts'],
+    ['admin'],
+    ['remote'],
+    ['running'],
+    ['waits', 'init'],
+    ['instruments'],
+    ['chaos', 'consumers'],
+    ['check', 'faults', 'records'],
+    ['view'],
+    ['options'],
+    ['contract'],
+  ],
   'src/services': [
     ['console'],
     ['registry', 'connect', 'sql', 'webhooks'],
@@ -169,13 +183,16 @@ describe('layers', () => {
     })
   })
 
-  it.each(['src', 'src/broker'])('the README of %s has the table of its layers', (folder) => {
-    const page = readFileSync(join(root, folder, 'README.md'), 'utf8')
-    const rows = [...page.matchAll(/^\| (\[[^|]*) \|/gm)].map(([, links]) =>
-      links!.match(/(?<=\[)[^\]]+/g),
-    )
-    expect(rows).toEqual(layersIn[folder]!.filter(([module]) => module !== '.'))
-  })
+  it.each(['src', 'src/broker', 'src/embed'])(
+    'the README of %s has the table of its layers',
+    (folder) => {
+      const page = readFileSync(join(root, folder, 'README.md'), 'utf8')
+      const rows = [...page.matchAll(/^\| (\[[^|]*) \|/gm)].map(([, links]) =>
+        links!.match(/(?<=\[)[^\]]+/g),
+      )
+      expect(rows).toEqual(layersIn[folder]!.filter(([module]) => !module.includes('.')))
+    },
+  )
 
   it('modules do not reach past their neighbours', () => {
     const found = offences((from, to) =>
@@ -213,7 +230,7 @@ describe('layers', () => {
     const found = offences(
       (from, to) =>
         !/^src\/(cli|embed|launch|env)\/|\/thread\.ts$/.test(from) &&
-        /^src\/env\/node\/(clock|random|disk|network|http)/.test(to),
+        /^src\/env\/node\/(clock|random|disk\/disk|net\/network|http\/http)/.test(to),
     )
     expect(found).toEqual([])
   })

@@ -71,8 +71,8 @@ it("one class reads the numbers of Avro's binary encoding", () => {
 
 it('there is one WebSocket server for whole messages, and one for streams of bytes', () => {
   expect(filesWith(/\bWebSocketServer\b|Sec-WebSocket-Accept/i)).toEqual([
-    'src/env/node/web-socket-bytes.ts',
-    'src/env/node/web-socket.ts',
+    'src/env/node/http/web-socket-bytes.ts',
+    'src/env/node/http/web-socket.ts',
   ])
 })
 

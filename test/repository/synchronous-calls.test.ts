@@ -1,3 +1,4 @@
+import { basename } from 'node:path'
 import { expect, it } from 'vitest'
 import { sourcesBelow, withoutComments } from './sources.ts'
 
@@ -127,6 +128,6 @@ it('each file of the environment with synchronous calls of node:fs has a reason'
   }
   const found = sourcesBelow('src/env/node')
     .filter(({ text }) => /\b(?!randomFill)[a-z][A-Za-z]*Sync\(/.test(withoutComments(text)))
-    .map(({ path }) => path.slice('src/env/node/'.length, -'.ts'.length))
+    .map(({ path }) => basename(path, '.ts'))
   expect(found.sort()).toEqual(Object.values(reasons).flat().sort())
 })

@@ -20,12 +20,12 @@ import { manifestKey, newObjectId, objectKey } from './object-keys.ts'
 import { deleteEntries, sweepOrphans } from './orphans.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 import { inOrderOnce } from './reading/whole-slice.ts'
+import { takeOver } from './reconcile-manifest.ts'
 import type { RemoteLog } from './remote-log.ts'
 import { Repair } from './repair.ts'
 import { batchesOf, type SegmentContent, uploadSegment } from './segment-upload.ts'
 import { sharedEndOf } from './shared-end.ts'
 import { type StableRange, stableRange } from './stable-range.ts'
-import { takeOver } from './takeover.ts'
 import { bytesOf, isCopying, isDueToUpload } from './upload-schedule.ts'
 
 /** Small segments share a write of the manifest, up to this many and for this long. */

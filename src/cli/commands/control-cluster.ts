@@ -1,6 +1,6 @@
 import { isatty } from 'node:tty'
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
-import { NodeDisk } from '../../env/node/disk.ts'
+import { NodeDisk } from '../../env/node/disk/disk.ts'
 import { healthOf } from '../local-cluster/cluster-health.ts'
 import { RemoteControl } from '../local-cluster/remote-control.ts'
 import { statusPage } from '../local-cluster/status-page.ts'

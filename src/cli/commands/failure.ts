@@ -1,6 +1,6 @@
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import type { Logger } from '../../env/env.ts'
-import type { ProcessLog } from '../../env/node/logger.ts'
+import type { ProcessLog } from '../../env/node/terminal/logger.ts'
 import { explain } from '../failure.ts'
 import { withHolder } from './instances/holder.ts'
 

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import type { Endpoint } from '../../config/listeners.ts'
-import { EarlyPorts } from '../../env/node/early-ports.ts'
+import { EarlyPorts } from '../../env/node/net/early-ports.ts'
 import { type OptionTable, parseOptions } from '../parse-options.ts'
 
 const CONFIGURING_VARIABLE = /^(KAFKA|OTTLA)_(?!STATE_DIR$)/

@@ -1,6 +1,6 @@
 import { isatty } from 'node:tty'
-import { NodeDisk } from '../../env/node/disk.ts'
-import { endWithReader } from '../../env/node/terminal.ts'
+import { NodeDisk } from '../../env/node/disk/disk.ts'
+import { endWithReader } from '../../env/node/terminal/terminal.ts'
 import { logsCommand } from '../logs/command.ts'
 import type { LogsCommand } from '../logs/options.ts'
 import { styleFor, wantsColour } from '../style.ts'

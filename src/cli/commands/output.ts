@@ -1,7 +1,7 @@
 // The logs of a command that runs nodes, and its last words.
 import { isatty } from 'node:tty'
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
-import { ProcessLog } from '../../env/node/logger.ts'
+import { ProcessLog } from '../../env/node/terminal/logger.ts'
 import type { LogFormat, LogLevel } from '../options.ts'
 import { wantsColour } from '../style.ts'
 import { openLogs } from './failure.ts'

@@ -1,6 +1,6 @@
 // Plans the clusters of a command, from its flags or from Compose files.
 import type { Init } from '../../embed/init/init-host.ts'
-import type { EarlyPorts } from '../../env/node/early-ports.ts'
+import type { EarlyPorts } from '../../env/node/net/early-ports.ts'
 import { type ClusterPlan, planCluster } from '../../launch/plan-cluster.ts'
 import type { Registry } from '../compose/registry-service.ts'
 import type { Configuration } from './configuration.ts'

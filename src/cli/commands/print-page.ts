@@ -1,5 +1,5 @@
 import { isatty } from 'node:tty'
-import { endWithReader } from '../../env/node/terminal.ts'
+import { endWithReader } from '../../env/node/terminal/terminal.ts'
 import { type Style, styleFor, wantsColour } from '../style.ts'
 
 const STDOUT = 1

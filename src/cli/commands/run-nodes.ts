@@ -1,6 +1,6 @@
 // Starts the nodes of `ottla run`, all in this process.
 import { getOrMake } from '../../base/get-or-make.ts'
-import type { NodesHere } from '../../embed/cluster/nodes-here.ts'
+import type { NodesHere } from '../../embed/running/nodes-here.ts'
 import { NotYet, poll } from '../../env/until.ts'
 import { FirstClient } from '../../launch/first-client.ts'
 import type { ServiceUrls } from '../../launch/table.ts'

@@ -1,4 +1,4 @@
-import type { EarlyPorts } from '../../env/node/early-ports.ts'
+import type { EarlyPorts } from '../../env/node/net/early-ports.ts'
 import { START_AFTER_SIGNAL_MS } from '../stop-signals.ts'
 import { announceReady, clientPorts } from './announce.ts'
 import type { Configuration } from './configuration.ts'

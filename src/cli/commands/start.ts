@@ -5,23 +5,23 @@ import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
-import type { AdminPort } from '../../embed/admin-port.ts'
-import { NodesHere } from '../../embed/cluster/nodes-here.ts'
-import type { RunningNode } from '../../embed/cluster/running-node.ts'
+import type { AdminPort } from '../../embed/admin/admin-port.ts'
 import type { Init } from '../../embed/init/init-host.ts'
-import type { Instruments } from '../../embed/instruments.ts'
+import type { Instruments } from '../../embed/instruments/instruments.ts'
+import { NodesHere } from '../../embed/running/nodes-here.ts'
+import type { RunningNode } from '../../embed/running/running-node.ts'
 import type { StartThread } from '../../env/env.ts'
 import { MemoryDisk } from '../../env/memory/memory-disk.ts'
 import { NodeClock } from '../../env/node/clock.ts'
-import { NodeDisk } from '../../env/node/disk.ts'
-import type { EarlyPorts } from '../../env/node/early-ports.ts'
-import { trimFreedMemory } from '../../env/node/freed-memory.ts'
-import { heapUse } from '../../env/node/heap-use.ts'
-import { keptAlive } from '../../env/node/kept-alive.ts'
-import type { ProcessLog } from '../../env/node/logger.ts'
-import { hostname, openFileLimit, peerLocationOf } from '../../env/node/network-host.ts'
+import { NodeDisk } from '../../env/node/disk/disk.ts'
+import { trimFreedMemory } from '../../env/node/memory/freed-memory.ts'
+import { heapUse } from '../../env/node/memory/heap-use.ts'
+import type { EarlyPorts } from '../../env/node/net/early-ports.ts'
+import { hostname, openFileLimit, peerLocationOf } from '../../env/node/net/network-host.ts'
+import { keptAlive } from '../../env/node/process/kept-alive.ts'
+import { threadsOf } from '../../env/node/process/thread.ts'
 import { openObjectStore } from '../../env/node/stores/open-store.ts'
-import { threadsOf } from '../../env/node/thread.ts'
+import type { ProcessLog } from '../../env/node/terminal/logger.ts'
 import type { FirstClient } from '../../launch/first-client.ts'
 import { needsHeapRoom, watchMemory } from '../../launch/memory-limit.ts'
 import type { ClusterPlan } from '../../launch/plan-cluster.ts'
@@ -78,7 +78,7 @@ export class CommandNodes {
     const config = new BrokerConfig(first.settings)
     let instruments: Instruments | undefined
     if (needsInstruments(config, host.adminPort)) {
-      const { Instruments } = await import('../../embed/instruments.ts')
+      const { Instruments } = await import('../../embed/instruments/instruments.ts')
       const sparesNodes = plan.whole !== undefined || host.adminPort === undefined
       const recordedRequests = host.adminPort === undefined ? 0 : undefined
       instruments = new Instruments(new NodeClock(), { sparesNodes, recordedRequests })
@@ -188,7 +188,7 @@ export class CommandNodes {
   async #openAdminPort(): Promise<void> {
     const { adminPort, logOf } = this.#host
     if (adminPort === undefined || this.instruments === undefined) return
-    const { AdminPort } = await import('../../embed/admin-port.ts')
+    const { AdminPort } = await import('../../embed/admin/admin-port.ts')
     this.#admin = new AdminPort(adminPort, this.#config, this.instruments)
     this.adminUrl = await this.#admin.open(logOf(this.nodes[0]!.id).logger, this.here)
   }
@@ -230,7 +230,7 @@ export function needsInstruments(config: BrokerConfig, adminPort: number | undef
 
 /** Returns the init file for nodes. The image's health check fails while it is being loaded. */
 async function markingImage(init: Init): Promise<NodeInit> {
-  const { check, fill } = (await import('../../embed/init-option.ts')).nodeInitOf(init)
+  const { check, fill } = (await import('../../embed/running/init-option.ts')).nodeInitOf(init)
   const loading = new ReadyFile(process.env['OTTLA_LOADING_FILE'] || undefined)
   return {
     check: () => {
@@ -242,7 +242,7 @@ async function markingImage(init: Init): Promise<NodeInit> {
 }
 
 async function makeHeapRoom(): Promise<void> {
-  const { keepHeapRoom } = await import('../../env/node/heap-room.ts')
+  const { keepHeapRoom } = await import('../../env/node/memory/heap-room.ts')
   keepHeapRoom()
 }
 

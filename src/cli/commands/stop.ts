@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { escapeControls, escapeControlsInLines } from '../../base/escape-controls.ts'
-import { endProgram } from '../../env/node/process-tree.ts'
+import { endProgram } from '../../env/node/process/process-tree.ts'
 import { sendTo } from '../local-cluster/remote-control.ts'
 import { complain } from './failure.ts'
 import { allInstances, currentFolder, foldersUpFrom, projectInstances } from './instances/find.ts'

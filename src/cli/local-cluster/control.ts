@@ -1,6 +1,6 @@
 // The port on which commands from another terminal reach a process that runs nodes.
 import { randomUuid } from '#protocol'
-import { nodeHttp } from '../../env/node/http.ts'
+import { nodeHttp } from '../../env/node/http/http.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
 import { HttpError } from '../../http/http-error.ts'

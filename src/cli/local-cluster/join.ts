@@ -15,7 +15,7 @@ import { type Env, NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { NodeLogin } from '../../security/node-login.ts'
 import { UsageError } from '../usage-error.ts'
-import { takeOver } from './take-over.ts'
+import { takeOver } from './inherit-settings.ts'
 
 export interface JoinOptions {
   /** Nodes of the cluster, as HOST:PORT of the inter-broker listener. */

@@ -3,12 +3,6 @@ import { readOnly } from '../../broker/tiered/read-only-store.ts'
 import { DiskError } from '../../env/env.ts'
 import { ObjectStoreError } from '../../env/object-store.ts'
 import { fillDirectory, isFree } from '../new-directory.ts'
-import { findCluster } from './find-cluster.ts'
-import { restoredRecords } from './new-metadata.ts'
-import { type Outcome, outcomeOf } from './outcome.ts'
-import { type Plan, planRestore } from './plan.ts'
-import { RestoreError } from './restore-error.ts'
-import type { RestoreOptions } from './restore-options.ts'
 import {
   claimBucket,
   type NewOwner,
@@ -17,7 +11,13 @@ import {
   replaceManifests,
   requireOwner,
   writeBackup,
-} from './take-over.ts'
+} from './claim-bucket.ts'
+import { findCluster } from './find-cluster.ts'
+import { restoredRecords } from './new-metadata.ts'
+import { type Outcome, outcomeOf } from './outcome.ts'
+import { type Plan, planRestore } from './plan.ts'
+import { RestoreError } from './restore-error.ts'
+import type { RestoreOptions } from './restore-options.ts'
 import { writeNodes } from './write-nodes.ts'
 
 /** The plan may need retries: after fencing, each old partition can still finish one change. */

@@ -14,10 +14,10 @@ import type { Disk } from '../../env/env.ts'
 import { baseOffsetOf, stampOffset } from '../../records/batch.ts'
 import { CLUSTER_FILE, type ClusterFile } from '../local-cluster/cluster-file.ts'
 import { beginDirectory, finishDirectory, registrationOf } from '../new-directory.ts'
+import type { NewOwner } from './claim-bucket.ts'
 import { Placement } from './new-metadata.ts'
 import { EPOCH_JUMP, type Plan, type PlannedPartition } from './plan.ts'
 import { AT_ONCE, type Layout, type RestoreOptions } from './restore-options.ts'
-import type { NewOwner } from './take-over.ts'
 
 export function directoryOf(to: string, { isCluster }: Layout, nodeId: number): string {
   return isCluster ? `${to}/node-${nodeId}/data` : to

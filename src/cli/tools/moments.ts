@@ -1,4 +1,4 @@
-import { durationMs } from '../../embed/duration.ts'
+import { durationMs } from '../../embed/contract/duration.ts'
 import { parseDate } from '../../env/node/date-at.ts'
 import { UsageError } from '../usage-error.ts'
 

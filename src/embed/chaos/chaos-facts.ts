@@ -1,7 +1,7 @@
 // Adds up what chaos has done on a broker and on those of its admin port, and judges the whole.
 import { groupBy } from '../../base/group-by.ts'
 import type { ChaosKind } from '../../config/chaos-kinds.ts'
-import type { ChaosDelivery, ChaosEvent, ChaosReport } from './chaos-report.ts'
+import type { ChaosDelivery, ChaosEvent, ChaosReport } from '../contract/chaos-report.ts'
 import { SPARED, WARNINGS } from './notes.ts'
 
 export const MAX_EVENTS = 100_000

@@ -4,8 +4,8 @@ import type { RequestContext } from '../../broker/api/request-context.ts'
 import type { ChaosKind } from '../../config/chaos-kinds.ts'
 import type { Clock } from '../../env/env.ts'
 import { dateAt } from '../../env/node/date-at.ts'
+import type { ChaosDelivery, ChaosEvent, ChaosSubject } from '../contract/chaos-report.ts'
 import { type ChaosFacts, MAX_EVENTS, named, type Statement } from './chaos-facts.ts'
-import type { ChaosDelivery, ChaosEvent, ChaosSubject } from './chaos-report.ts'
 
 export const MAX_NAMES = 10_000
 

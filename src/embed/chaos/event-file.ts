@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { errorText } from '../../base/error-text.ts'
-import { newArtefactFolder, writeArtefact } from '../../env/node/artefact.ts'
-import type { ChaosEvent } from './chaos-report.ts'
+import { newArtefactFolder, writeArtefact } from '../../env/node/disk/artefact.ts'
+import type { ChaosEvent } from '../contract/chaos-report.ts'
 
 const NAME = 'events.jsonl'
 

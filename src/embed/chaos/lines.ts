@@ -3,8 +3,8 @@ import { groupBy } from '../../base/group-by.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { timeOfDay } from '../../env/node/date-at.ts'
 import { patternOf } from '../check/names.ts'
+import type { ChaosDelivery, ChaosReport, ChaosSubject } from '../contract/chaos-report.ts'
 import { latestOfEachKind } from './chaos-facts.ts'
-import type { ChaosDelivery, ChaosReport, ChaosSubject } from './chaos-report.ts'
 
 /** The most events of one kind that are printed. */
 const PRINTED_OF_KIND = 3

@@ -1,7 +1,7 @@
 // Turns what `redelivery` has left undone into findings, for `--check-fail no-redelivery`.
 import { countWithNoun } from '../../base/plural.ts'
-import type { Finding } from '../check/findings.ts'
 import type { Observation } from '../check/rule.ts'
+import type { Finding } from '../contract/findings.ts'
 import { type ChaosFacts, unfinishedDeliveries } from './chaos-facts.ts'
 
 const kind = 'no-redelivery'

@@ -1,6 +1,6 @@
 import { matchesPattern } from '../../base/name-pattern.ts'
 import { dateAt } from '../../env/node/date-at.ts'
-import type { Finding } from './findings.ts'
+import type { Finding } from '../contract/findings.ts'
 import { patternOf, withoutCounter } from './names.ts'
 import { explain, type Library } from './remedies.ts'
 import type { Observation } from './rule.ts'

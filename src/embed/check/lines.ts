@@ -3,7 +3,7 @@ import { groupBy } from '../../base/group-by.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { shellWord } from '../../base/shell-word.ts'
 import { timeOfDay } from '../../env/node/date-at.ts'
-import type { CheckReport, Finding, NeededAcl } from './findings.ts'
+import type { CheckReport, Finding, NeededAcl } from '../contract/findings.ts'
 import { patternOf } from './names.ts'
 import { shown } from './rule.ts'
 

@@ -23,7 +23,7 @@ import { AclIndex } from '../../security/acls/acl-index.ts'
 import { Access, Authorizer, type Requester } from '../../security/acls/authorizer.ts'
 import { mayManageTopic } from '../../security/acls/topic-rights.ts'
 import { printPrincipal } from '../../security/principal.ts'
-import type { NeededAcl } from './findings.ts'
+import type { NeededAcl } from '../contract/findings.ts'
 import { beforeRandomPart } from './names.ts'
 import { LimitedMap, type OnResponse, type RuleHost } from './rule.ts'
 

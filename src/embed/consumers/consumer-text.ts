@@ -2,8 +2,8 @@
 
 import { topicIn } from '../../base/partition-key.ts'
 import { NotYet } from '../../env/until.ts'
-import type { ClusterView } from '../cluster-view.ts'
-import { COMMITS_LATER, shortLine } from '../failure-text.ts'
+import { COMMITS_LATER, shortLine } from '../contract/failure-text.ts'
+import type { ClusterView } from '../view/cluster-view.ts'
 import type { KnownConsumers, KnownGroup } from './known-consumers.ts'
 
 export const SHOWN_LINES = 8

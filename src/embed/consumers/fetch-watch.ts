@@ -5,7 +5,7 @@ import type { RequestContext } from '../../broker/api/request-context.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import { targetsOf } from '../../broker/replica/fetch/fetch-session.ts'
 import { topicOf, type Watch, type Watches } from '../check/rule.ts'
-import { isUserTopic } from '../topics.ts'
+import { isUserTopic } from '../view/topics.ts'
 import type { FetchPosition, KnownConsumers, KnownFetcher, KnownMember } from './known-consumers.ts'
 import { IDLE_GAP_MS, isOfGroup } from './verdicts.ts'
 

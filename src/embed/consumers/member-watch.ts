@@ -9,7 +9,7 @@ import {
   readSubscribedTopics,
 } from '../../broker/group/consumer/embedded-protocol.ts'
 import { sourcesOf } from '../../broker/group/streams/streams-topics.ts'
-import { expectBlockingCalls } from '../../env/node/starvation.ts'
+import { expectBlockingCalls } from '../../env/node/process/starvation.ts'
 import { topicOf, type Watch, type Watches } from '../check/rule.ts'
 import {
   KnownClient,

@@ -1,9 +1,9 @@
 import { keepNewest } from '../../base/keep-newest.ts'
 import { NewestMap } from '../../base/newest-map.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
-import { warn } from '../../env/node/warning.ts'
+import { warn } from '../../env/node/terminal/warning.ts'
 import { topicOf, type Watch, type Watches } from '../check/rule.ts'
-import { shortLine } from '../failure-text.ts'
+import { shortLine } from '../contract/failure-text.ts'
 import { clientText } from './consumer-text.ts'
 import { askedIn } from './fetch-watch.ts'
 import {

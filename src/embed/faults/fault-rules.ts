@@ -9,10 +9,16 @@ import {
 } from '../../broker/api/request-context.ts'
 import type { MetadataView } from '../../broker/metadata/image.ts'
 import type { Clock } from '../../env/env.ts'
-import { warn } from '../../env/node/warning.ts'
-import type { ActiveFault, FaultAction, FaultRule, Faults, FiredFault } from '../contract.ts'
-import { shortLine } from '../failure-text.ts'
-import { ACTIVE_FAULT, checkingCalls, FAULTS } from '../signatures.ts'
+import { warn } from '../../env/node/terminal/warning.ts'
+import type {
+  ActiveFault,
+  FaultAction,
+  FaultRule,
+  Faults,
+  FiredFault,
+} from '../contract/contract.ts'
+import { shortLine } from '../contract/failure-text.ts'
+import { ACTIVE_FAULT, checkingCalls, FAULTS } from '../options/signatures.ts'
 import { errorResponse, getsErrorsUnnamed } from './error-responses.ts'
 import { namedGroups } from './named-groups.ts'
 import { type NamedPartition, namedPartitions } from './named-partitions.ts'

@@ -1,6 +1,6 @@
 // The APIs to which the fields `scope` and `group` of a fault rule can apply.
 import type { ApiName } from '#protocol'
-import type { FaultRule } from '../contract.ts'
+import type { FaultRule } from '../contract/contract.ts'
 import { GROUP_READERS } from './named-groups.ts'
 
 /** The APIs whose handlers ask `faultOf` for each partition. */

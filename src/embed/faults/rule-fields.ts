@@ -1,4 +1,5 @@
 import { errorText } from '../../base/error-text.ts'
+import type { FaultRule } from '../contract/contract.ts'
 import {
   COUNT,
   COUNT_OR_DIGITS,
@@ -12,8 +13,7 @@ import {
   oneOf,
   required,
   TEXT,
-} from '../checked-options.ts'
-import type { FaultRule } from '../contract.ts'
+} from '../options/checked-options.ts'
 
 const within = (is: string, least: number, most = Number.POSITIVE_INFINITY): Kind => ({
   is,

@@ -4,6 +4,7 @@
 import type { UserPassword } from '../../config/users.ts'
 import { INPUT_FORMATS } from '../../services/input/input-format.ts'
 import { inputOptionTable } from '../../services/input/input-options.ts'
+import type { NewTopic } from '../contract/contract.ts'
 import {
   ANYTHING,
   COUNT,
@@ -15,10 +16,9 @@ import {
   oneOf,
   required,
   TEXT,
-} from '../checked-options.ts'
-import type { NewTopic } from '../contract.ts'
-import { TOPICS } from '../topic-fields.ts'
-import { USERS } from '../user-fields.ts'
+} from '../options/checked-options.ts'
+import { TOPICS } from '../options/topic-fields.ts'
+import { USERS } from '../options/user-fields.ts'
 
 export interface SchemaFields {
   readonly subject: string

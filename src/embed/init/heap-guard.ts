@@ -1,6 +1,6 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import { MIB } from '../../config/keys/row.ts'
-import { oldSpaceLimit } from '../../env/node/heap-use.ts'
+import { oldSpaceLimit } from '../../env/node/memory/heap-use.ts'
 import { InitError } from './init-error.ts'
 
 /** Work that takes less than this is not worth a look at the heap. */

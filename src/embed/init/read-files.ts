@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { chunksOfFile } from '../../env/node/regular-file.ts'
+import { chunksOfFile } from '../../env/node/disk/regular-file.ts'
 
 /** Remembers what was read of an init file and the files that it names, to notice an edit. */
 export class ReadFiles {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { didYouMean } from '../../base/nearest.ts'
-import { chunksOfFile, sizeOfFile } from '../../env/node/regular-file.ts'
+import { chunksOfFile, sizeOfFile } from '../../env/node/disk/regular-file.ts'
 import { recordBytes } from '../../records/build.ts'
 import { type GivenOptions, inputOptionsOf } from '../../services/input/input-options.ts'
 import {

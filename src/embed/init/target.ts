@@ -2,7 +2,7 @@ import type { BrokerContext } from '../../broker/api/request-context.ts'
 import type { Clock } from '../../env/env.ts'
 import type { NodesInProcess } from '../../launch/client-in-process.ts'
 import type { LocalNode } from '../../launch/node-client.ts'
-import type { CompleteTopic } from '../topic-fields.ts'
+import type { CompleteTopic } from '../options/topic-fields.ts'
 
 /** The running broker or cluster that an init file fills. */
 export interface Target {

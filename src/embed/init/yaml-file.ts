@@ -1,6 +1,6 @@
 import { didYouMean } from '../../base/nearest.ts'
 import { isJson } from '../../services/input/input-format.ts'
-import { ANYTHING, type Kind } from '../checked-options.ts'
+import { ANYTHING, type Kind } from '../options/checked-options.ts'
 import { HeapGuard } from './heap-guard.ts'
 import { InitError } from './init-error.ts'
 import { Aliases } from './yaml-aliases.ts'

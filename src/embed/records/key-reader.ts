@@ -4,10 +4,10 @@ import type { KeyQuery } from '../../broker/replica/partition.ts'
 import { NotYet } from '../../env/until.ts'
 import { noKeyIndexMessage } from '../../records/expected-offset.ts'
 import { partitionOfKey } from '../../records/key-partition.ts'
-import type { ClusterView } from '../cluster-view.ts'
-import type { HistoryOptions } from '../contract.ts'
-import { refusal } from '../refusal.ts'
-import type { RecordFields } from './record-reader.ts'
+import type { HistoryOptions } from '../contract/contract.ts'
+import { refusal } from '../contract/refusal.ts'
+import type { ClusterView } from '../view/cluster-view.ts'
+import type { RecordFields } from '../view/record-reader.ts'
 
 const ALL = Number.MAX_SAFE_INTEGER
 

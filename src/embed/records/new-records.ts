@@ -2,6 +2,7 @@ import { errorText } from '../../base/error-text.ts'
 import { didYouMean } from '../../base/nearest.ts'
 import type { RecordToBuild } from '../../records/build.ts'
 import { expectedOffsetHeader } from '../../records/expected-offset.ts'
+import type { NewRecord, ProduceOptions, RecordSchema } from '../contract/contract.ts'
 import {
   ANYTHING,
   COUNT,
@@ -9,9 +10,8 @@ import {
   classOf,
   OBJECT,
   type OptionKinds,
-} from '../checked-options.ts'
-import type { NewRecord, ProduceOptions, RecordSchema } from '../contract.ts'
-import { HEAP_BYTES, requireHeap } from './heap-room.ts'
+} from '../options/checked-options.ts'
+import { HEAP_BYTES, requireHeap } from '../view/heap-room.ts'
 import { jsonTextIn } from './json-text.ts'
 
 export type Encode = (data: unknown) => Buffer

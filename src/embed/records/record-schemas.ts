@@ -11,8 +11,8 @@ import { StoredSchemas } from '../../services/schemas/stored-schemas.ts'
 import { qualifySubject } from '../../services/schemas/subjects.ts'
 import { DATA_START, withSchemaId } from '../../services/schemas/wire-format.ts'
 import { inOrderOfTime } from '../../services/state/record-order.ts'
+import type { RecordFields } from '../view/record-reader.ts'
 import { jsonTextIn } from './json-text.ts'
-import type { RecordFields } from './record-reader.ts'
 
 /** The schemas in the topic of a registry, at one moment. */
 export class RecordSchemas {

@@ -12,9 +12,9 @@ import { NotYet } from '../../env/until.ts'
 import { HEADER_BYTES } from '../../records/batch.ts'
 import { buildBatch, recordBytes } from '../../records/build.ts'
 import { conflictIn, isConditional } from '../../records/expected-offset.ts'
-import type { ClusterView } from '../cluster-view.ts'
-import type { RecordPosition } from '../contract.ts'
-import { conflict, refusal } from '../refusal.ts'
+import type { RecordPosition } from '../contract/contract.ts'
+import { conflict, refusal } from '../contract/refusal.ts'
+import type { ClusterView } from '../view/cluster-view.ts'
 import type { EncodedRecord } from './new-records.ts'
 
 /** Batches have a size usual for clients, so that consumers with small fetches meet nothing odd. */

@@ -1,7 +1,7 @@
 import { schemaIdOf } from '../../services/schemas/wire-format.ts'
-import type { StoredRecord } from '../contract.ts'
-import { checkingCalls, STORED_RECORD } from '../signatures.ts'
-import type { RecordFields } from './record-reader.ts'
+import type { StoredRecord } from '../contract/contract.ts'
+import { checkingCalls, STORED_RECORD } from '../options/signatures.ts'
+import type { RecordFields } from '../view/record-reader.ts'
 import type { RecordSchemas } from './record-schemas.ts'
 
 type Decoder = Pick<RecordSchemas, 'toJson'>

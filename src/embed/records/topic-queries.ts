@@ -1,5 +1,5 @@
 // This file is a separate bundle, which the first `sql()` of a test loads.
-import { warn } from '../../env/node/warning.ts'
+import { warn } from '../../env/node/terminal/warning.ts'
 import { clientInProcess, type NodesInProcess } from '../../launch/client-in-process.ts'
 import { runAdHoc } from '../../services/sql/adhoc/run-ad-hoc.ts'
 import { SqlError } from '../../services/sql/engine/sql-error.ts'

@@ -1,10 +1,10 @@
 import { errorText } from '../../base/error-text.ts'
 import { NotYet } from '../../env/until.ts'
 import type { Schema, StoredSchema } from '../../services/schemas/schema.ts'
-import type { ClusterView } from '../cluster-view.ts'
-import type { RecordSchema } from '../contract.ts'
-import { nodesInProcess } from '../nodes-in-process.ts'
-import type { RecordReader } from './record-reader.ts'
+import type { RecordSchema } from '../contract/contract.ts'
+import type { ClusterView } from '../view/cluster-view.ts'
+import { nodesInProcess } from '../view/nodes-in-process.ts'
+import type { RecordReader } from '../view/record-reader.ts'
 import type { RecordSchemas } from './record-schemas.ts'
 
 /** Reads and registers schemas in the topic of the registry, which need not run. */

@@ -4,18 +4,18 @@ import { hostPort } from '../../base/host-port.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import { NotYet } from '../../env/until.ts'
 import { listenerForUsers } from '../../launch/access-rule.ts'
-import { idleIf } from '../consumers/unrest.ts'
 import type {
   ActiveFault,
   ClearRecordsOptions,
   EmbeddedKafka,
   FaultRule,
   StoredRecord,
-} from '../contract.ts'
-import { requireHeapToSend } from '../records/heap-room.ts'
+} from '../contract/contract.ts'
 import { DecodedRecord } from '../records/stored-record.ts'
-import { RunningKafka } from '../running-kafka.ts'
-import type { Probes } from '../waits.ts'
+import { RunningKafka } from '../running/running-kafka.ts'
+import { requireHeapToSend } from '../view/heap-room.ts'
+import { idleIf } from '../waits/unrest.ts'
+import type { Probes } from '../waits/waits.ts'
 import { type SentError, sentError } from './sent-error.ts'
 import { tagged, untagged } from './tagged-json.ts'
 import { type TestWorker, TestWorkers } from './test-workers.ts'
@@ -119,7 +119,7 @@ function callsOfWorkers(kafka: EmbeddedKafka) {
     'workers.leave': (id: number) => workers.leave(id),
     'workers.use': (id: number, topics: readonly string[]) => workers.use(id, topics),
     async 'workers.rivals'(name: string, options: ClearRecordsOptions) {
-      const { filledTopics } = await import('../records/clear-records.ts')
+      const { filledTopics } = await import('../waits/clear-records.ts')
       const filled = filledTopics(RunningKafka.viewOf(kafka), options)
       return { filled, rivals: workers.rivals(name, filled) }
     },

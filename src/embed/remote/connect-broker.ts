@@ -1,17 +1,24 @@
 import { once } from '../../base/once.ts'
 import { NodeClock } from '../../env/node/clock.ts'
-import { keptAlive } from '../../env/node/kept-alive.ts'
-import { environmentVariables } from '../../env/node/variables.ts'
-import { warn } from '../../env/node/warning.ts'
+import { keptAlive } from '../../env/node/process/kept-alive.ts'
+import { environmentVariables } from '../../env/node/process/variables.ts'
+import { warn } from '../../env/node/terminal/warning.ts'
 import { PauseAwareClock } from '../../env/pause-aware-clock.ts'
 import { NotYet } from '../../env/until.ts'
-import type * as Api from '../contract.ts'
+import type * as Api from '../contract/contract.ts'
 import { requireWellFormed } from '../faults/rule-fields.ts'
+import {
+  ACTIVE_FAULT,
+  CLOCK,
+  CONTROLS,
+  checkingCalls,
+  FAULTS,
+  RECORDER,
+} from '../options/signatures.ts'
 import { bytesOf, withPlainDataEncoded } from '../records/new-records.ts'
 import { DecodedRecord } from '../records/stored-record.ts'
-import { ACTIVE_FAULT, CLOCK, CONTROLS, checkingCalls, FAULTS, RECORDER } from '../signatures.ts'
-import { WAIT_FOR_REST, type WaitForRest } from '../wait-for-rest.ts'
-import { type Probes, Waits } from '../waits.ts'
+import { WAIT_FOR_REST, type WaitForRest } from '../waits/wait-for-rest.ts'
+import { type Probes, Waits } from '../waits/waits.ts'
 import { AdminClient } from './admin-client.ts'
 import type { Features } from './calls.ts'
 import { OwnWorker } from './own-worker.ts'

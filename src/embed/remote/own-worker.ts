@@ -1,9 +1,9 @@
 import { NodeClock } from '../../env/node/clock.ts'
-import { isSameProcessAlive, ownIdentity } from '../../env/node/directory-lock.ts'
-import { ancestorsAndDescendants, parentProcessId } from '../../env/node/process-tree.ts'
-import { environmentVariables } from '../../env/node/variables.ts'
+import { isSameProcessAlive, ownIdentity } from '../../env/node/disk/directory-lock.ts'
+import { ancestorsAndDescendants, parentProcessId } from '../../env/node/process/process-tree.ts'
+import { environmentVariables } from '../../env/node/process/variables.ts'
 import { NotYet, poll } from '../../env/until.ts'
-import type { ClearRecordsOptions } from '../contract.ts'
+import type { ClearRecordsOptions } from '../contract/contract.ts'
 import type { AdminClient } from './admin-client.ts'
 import type { Rival } from './test-workers.ts'
 

@@ -1,5 +1,5 @@
 // Carries through JSON what JSON lacks, such as bytes, as `{ "$ottla": [kind, ...parts] }`.
-import { classOf } from '../checked-options.ts'
+import { classOf } from '../options/checked-options.ts'
 
 const TAG = '$ottla'
 

@@ -1,6 +1,6 @@
 // The workers of a test runner that share one broker, and must not remove each other's records.
 import { keepNewest } from '../../base/keep-newest.ts'
-import type { Identity } from '../../env/node/directory-lock.ts'
+import type { Identity } from '../../env/node/disk/directory-lock.ts'
 
 /** The most connections, and the most topics of each, that are known. The oldest make room. */
 const MAX_KNOWN = 1_000

@@ -1,5 +1,5 @@
 // The script of the process in which a global setup runs its broker.
-import { answerQuestions } from '../../env/node/asked-process.ts'
+import { answerQuestions } from '../../env/node/process/asked-process.ts'
 import { sentError } from '../remote/sent-error.ts'
 import { untagged } from '../remote/tagged-json.ts'
 import { type SharedBroker, startSharedBroker } from './shared-broker.ts'

@@ -1,5 +1,5 @@
-import { classOf } from '../checked-options.ts'
-import { shortLine } from '../failure-text.ts'
+import { shortLine } from '../contract/failure-text.ts'
+import { classOf } from '../options/checked-options.ts'
 
 /** The equality of the test runner, which knows its `expect.any` and the like. */
 export type Equals = (actual: unknown, expected: unknown) => boolean

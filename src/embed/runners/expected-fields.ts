@@ -9,7 +9,7 @@ import {
   OBJECT,
   type OptionKinds,
   objectOf,
-} from '../checked-options.ts'
+} from '../options/checked-options.ts'
 import { isMatcher } from './differences.ts'
 import type { ExpectedRecord } from './expected-record.ts'
 

@@ -1,5 +1,5 @@
 import type { StartBrokerOptions } from 'ottla'
-import { startAskedProcess } from '../../env/node/asked-process.ts'
+import { startAskedProcess } from '../../env/node/process/asked-process.ts'
 import { receivedError, type SentError } from '../remote/sent-error.ts'
 import { tagged } from '../remote/tagged-json.ts'
 import type { SharedBroker } from './shared-broker.ts'

@@ -5,16 +5,16 @@ import type {
   WaitForRecordsOptions,
   WaitOptions,
 } from 'ottla'
-import { ANYTHING, objectOf, required, TEXT } from '../checked-options.ts'
-import { COMMITS_LATER, recordLine } from '../failure-text.ts'
+import { COMMITS_LATER, recordLine } from '../contract/failure-text.ts'
+import { ANYTHING, objectOf, required, TEXT } from '../options/checked-options.ts'
 import {
   CAUGHT_UP,
   checkedArguments,
   READ,
   WAIT_FOR_IDLE,
   WAIT_FOR_RECORDS,
-} from '../signatures.ts'
-import { WAIT_FOR_REST, type WaitForRest } from '../wait-for-rest.ts'
+} from '../options/signatures.ts'
+import { WAIT_FOR_REST, type WaitForRest } from '../waits/wait-for-rest.ts'
 import type { Equals } from './differences.ts'
 import { requireComparable } from './expected-fields.ts'
 import type { ExpectedRecord } from './expected-record.ts'

@@ -1,7 +1,7 @@
 import type { StoredRecord } from 'ottla'
-import { classOf } from '../checked-options.ts'
-import { shortLine } from '../failure-text.ts'
-import { decodedOf, jsonOf, type Part } from '../records/decoded-part.ts'
+import { decodedOf, jsonOf, type Part } from '../contract/decoded-part.ts'
+import { shortLine } from '../contract/failure-text.ts'
+import { classOf } from '../options/checked-options.ts'
 import {
   Comparison,
   type Difference,

@@ -1,6 +1,6 @@
 import { type ServiceAddresses, type StartBrokerOptions, startBroker } from 'ottla'
 import { SERVICES } from '../../launch/table.ts'
-import { OPEN_ADMIN_PORT, type OpenAdminPort } from '../open-admin-port.ts'
+import { OPEN_ADMIN_PORT, type OpenAdminPort } from '../admin/open-admin-port.ts'
 
 /** The broker of a whole test run. */
 export interface SharedBroker {

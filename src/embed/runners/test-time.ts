@@ -1,6 +1,6 @@
 import { machineNow } from '../../env/node/clock.ts'
 import { timerAgesMs } from '../../env/node/timer-ages.ts'
-import type { TestTime } from '../wait-for-rest.ts'
+import type { TestTime } from '../waits/wait-for-rest.ts'
 
 /** The time limit of a test in Vitest and Jest, which is assumed for any other runner. */
 const DEFAULT_LIMIT_MS = 5_000

@@ -11,8 +11,8 @@ import {
   Wait,
 } from 'testcontainers'
 import { EVENT_HUBS } from '../../config/event-hubs.ts'
-import { environmentVariables } from '../../env/node/variables.ts'
-import { warn } from '../../env/node/warning.ts'
+import { environmentVariables } from '../../env/node/process/variables.ts'
+import { warn } from '../../env/node/terminal/warning.ts'
 import { type ServiceUrls, serviceNamed } from '../../launch/table.ts'
 import {
   brokerVariables,
@@ -20,6 +20,7 @@ import {
   connectionString,
   hostOf,
 } from '../../launch/variables.ts'
+import type { NewTopic, StartOptions, TopicSpec } from '../contract/contract.ts'
 import {
   COUNT,
   COUNT_OR_DIGITS,
@@ -29,12 +30,11 @@ import {
   type OptionKinds,
   required,
   TEXT,
-} from '../checked-options.ts'
-import type { NewTopic, StartOptions, TopicSpec } from '../contract.ts'
-import { declaredSettings, KINESIS, PUBSUB } from '../gateway-options.ts'
-import { TEST_OPTIONS, testSettings } from '../test-defaults.ts'
-import { completeTopic, PROPERTIES, TOPICS } from '../topic-fields.ts'
-import { USERS } from '../user-fields.ts'
+} from '../options/checked-options.ts'
+import { declaredSettings, KINESIS, PUBSUB } from '../options/gateway-options.ts'
+import { TEST_OPTIONS, testSettings } from '../options/test-defaults.ts'
+import { completeTopic, PROPERTIES, TOPICS } from '../options/topic-fields.ts'
+import { USERS } from '../options/user-fields.ts'
 import { stopInOrder } from './container-stop.ts'
 
 /**

@@ -9,7 +9,7 @@ import {
   startCluster,
 } from 'ottla'
 import { test as base, expect, type TestAPI, type TestContext } from 'vitest'
-import { writeArtefact } from '../../env/node/artefact.ts'
+import { writeArtefact } from '../../env/node/disk/artefact.ts'
 import { type BrokerMatchers, matchers } from './matchers.ts'
 import { finishMatchers } from './unawaited.ts'
 

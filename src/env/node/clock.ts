@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import type { Clock, Scheduler, Timer } from '../env.ts'
 import { LoopScheduler } from '../scheduler.ts'
-import { acceptBursts } from './accept-bursts.ts'
+import { acceptBursts } from './net/accept-bursts.ts'
 
 /**
  * The timer functions are captured when the module loads, because test frameworks replace them

@@ -5,12 +5,16 @@ import type { NodeMemory } from '../../config/node-memory.ts'
 import { ControllableClock } from '../../env/controllable/clock.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
 import { NodeClock } from '../../env/node/clock.ts'
-import { keepFreedMemory, trimFreedMemory } from '../../env/node/freed-memory.ts'
-import { joinSupervisor, leaveSupervisor, resourceUse } from '../../env/node/guarded-process.ts'
-import { NodeNetwork } from '../../env/node/network.ts'
-import { openPrivatePort, type PrivatePort } from '../../env/node/private-port.ts'
+import { keepFreedMemory, trimFreedMemory } from '../../env/node/memory/freed-memory.ts'
+import { NodeNetwork } from '../../env/node/net/network.ts'
+import {
+  joinSupervisor,
+  leaveSupervisor,
+  resourceUse,
+} from '../../env/node/process/guarded-process.ts'
+import { openPrivatePort, type PrivatePort } from '../../env/node/process/private-port.ts'
 import { NodeRandom } from '../../env/node/random.ts'
-import { onWarning } from '../../env/node/warning.ts'
+import { onWarning } from '../../env/node/terminal/warning.ts'
 import { observedHttp } from '../observed-http.ts'
 import { type RunningServices, startBesideBroker } from '../service-host.ts'
 import { type ServiceRow, type ServiceUrls, serviceNamed } from '../table.ts'
@@ -73,7 +77,7 @@ async function start({
   keepFreedMemory()
   trimFreedMemory()
   // The Pub/Sub gateway allocates many large buffers that no pool can reuse.
-  if (names.includes('pubsub')) (await import('../../env/node/heap-room.ts')).keepHeapRoom()
+  if (names.includes('pubsub')) (await import('../../env/node/memory/heap-room.ts')).keepHeapRoom()
   return services.urls
 }
 

@@ -8,9 +8,13 @@ import { SERVICES_BURST_BYTES } from '../../config/memory-account.ts'
 import { MEMORY_KEY, PROGRAM_BYTES } from '../../config/memory-budgets.ts'
 import { NetworkError, type RelayedClient, type Socket } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
-import { keptAlive } from '../../env/node/kept-alive.ts'
-import { connectPrivately, openPrivatePort, type PrivatePort } from '../../env/node/private-port.ts'
-import { totalMemoryBytes } from '../../env/node/usable-memory.ts'
+import { totalMemoryBytes } from '../../env/node/memory/usable-memory.ts'
+import { keptAlive } from '../../env/node/process/kept-alive.ts'
+import {
+  connectPrivately,
+  openPrivatePort,
+  type PrivatePort,
+} from '../../env/node/process/private-port.ts'
 import { pause, within } from '../../env/pause.ts'
 import type { Metric } from '../../services/service.ts'
 import type { NodeOfServices } from '../node-of-services.ts'

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../env/env.ts'
-import { type GuardedProcess, startGuardedProcess } from '../../env/node/guarded-process.ts'
+import { type GuardedProcess, startGuardedProcess } from '../../env/node/process/guarded-process.ts'
 import type { CallsToServices } from './broker-link.ts'
 import { Calls } from './calls.ts'
 import type { BrokerFunctions, ResourceUse } from './contract.ts'

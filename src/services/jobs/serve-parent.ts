@@ -3,7 +3,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { version } from '../../base/version.ts'
 import type { ClientWorld } from '../../client/dial.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
-import { joinParent } from '../../env/node/job-process.ts'
+import { joinParent } from '../../env/node/process/job-process.ts'
 import {
   HEARTBEAT_MS,
   JobError,

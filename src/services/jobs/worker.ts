@@ -6,8 +6,8 @@ import {
   type JobProcess,
   type JobProcessOptions,
   startJobProcess,
-} from '../../env/node/job-process.ts'
-import { processorWaitMsOf } from '../../env/node/processor-wait.ts'
+} from '../../env/node/process/job-process.ts'
+import { processorWaitMsOf } from '../../env/node/process/processor-wait.ts'
 import { BackgroundTasks } from '../state/background-tasks.ts'
 import {
   type Failure,

@@ -2,7 +2,7 @@ import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { fileText } from '../../config/file-text.ts'
-import { readConfigFile } from '../../env/node/config-file.ts'
+import { readConfigFile } from '../../env/node/disk/config-file.ts'
 import { readPem, trustedOf } from '../../security/key-store.ts'
 
 /** Returns the CA certificates for receivers, besides the well-known ones. Throws `ConfigError`. */

@@ -1,5 +1,5 @@
 // The main script of a worker that parses, compares, decodes, encodes and checks records.
-import { answerParent } from '../../env/node/worker-process.ts'
+import { answerParent } from '../../env/node/process/worker-process.ts'
 import { answerTo } from './answer-job.ts'
 import type { FromWorker, Job } from './schema-jobs.ts'
 

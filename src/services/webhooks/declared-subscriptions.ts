@@ -3,7 +3,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { fileText } from '../../config/file-text.ts'
 import { isInlineJson } from '../../config/value-forms.ts'
-import { readConfigFile } from '../../env/node/config-file.ts'
+import { readConfigFile } from '../../env/node/disk/config-file.ts'
 import { parseJson } from './subscription.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { startWorker } from '../../../src/env/node/worker-process.ts'
+import { startWorker } from '../../../src/env/node/process/worker-process.ts'
 import type { EndUser } from '../../../src/http/listener-security.ts'
 import { standaloneContext } from '../../../src/launch/standalone.ts'
 import { serviceNamed } from '../../../src/launch/table.ts'

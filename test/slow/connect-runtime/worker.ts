@@ -1,7 +1,7 @@
 // As launch/connect-worker.ts, with the connectors of these tests.
 import { NodeClock } from '../../../src/env/node/clock.ts'
-import { nodeHttp } from '../../../src/env/node/http.ts'
-import { NodeNetwork } from '../../../src/env/node/network.ts'
+import { nodeHttp } from '../../../src/env/node/http/http.ts'
+import { NodeNetwork } from '../../../src/env/node/net/network.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { workWith } from '../../../src/services/connect/runtime/worker/work.ts'

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { OPEN_ADMIN_PORT } from '../../../src/embed/open-admin-port.ts'
+import { OPEN_ADMIN_PORT } from '../../../src/embed/admin/open-admin-port.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 import { OttlaProcess } from '../../unit/cli/process.ts'

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { OPEN_ADMIN_PORT } from '../../../src/embed/admin/open-admin-port.ts'
 import { connectBroker, startCluster } from '../../../src/embed/index.ts'
-import { OPEN_ADMIN_PORT } from '../../../src/embed/open-admin-port.ts'
 import { matchers } from '../../../src/embed/runners/matchers.ts'
 import { testTimeOf } from '../../../src/embed/runners/test-time.ts'
 import { clusterClient } from '../../cluster-client.ts'

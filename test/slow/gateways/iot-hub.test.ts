@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { EmbeddedCluster } from '../../../src/embed/contract.ts'
+import type { EmbeddedCluster } from '../../../src/embed/contract/contract.ts'
 import { startCluster } from '../../../src/embed/index.ts'
 import { DESIRED, soon, TELEMETRY, TestHub } from '../../unit/gateways/iot-hub/hub.ts'
 

@@ -1,6 +1,6 @@
 import mqtt from 'mqtt'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import type { EmbeddedBroker } from '../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../src/embed/index.ts'
 import { sessions } from '../../unit/gateways/mqtt/conformance/sessions.ts'
 import { Stage, WITH_MQTT } from '../../unit/gateways/mqtt/stage.ts'

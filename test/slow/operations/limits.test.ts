@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os'
 import { Kafka, logLevel } from 'kafkajs'
 import { connectAsync } from 'mqtt'
 import { expect, it, onTestFinished } from 'vitest'
-import { subscriptionsAt } from '../../../src/embed/subscriptions.ts'
+import { subscriptionsAt } from '../../../src/embed/contract/subscriptions.ts'
 import { connected } from '../../connected.ts'
 import { OttlaProcess } from '../../unit/cli/process.ts'
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { NEW_BROKER } from '../../../src/embed/admin-brokers.ts'
+import { NEW_BROKER } from '../../../src/embed/admin/admin-brokers.ts'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import { OPTION_ROWS } from '../../../src/launch/options.ts'
 import { ENTRIES, Place } from './entries.ts'

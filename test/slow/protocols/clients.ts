@@ -5,7 +5,7 @@ import { PubSub } from '@google-cloud/pubsub'
 import { EventSource } from 'eventsource'
 import { Kafka, type KafkaConfig, logLevel, Partitioners } from 'kafkajs'
 import { connectAsync } from 'mqtt'
-import type { ServiceAddresses } from '../../../src/embed/contract.ts'
+import type { ServiceAddresses } from '../../../src/embed/contract/contract.ts'
 import { kinesisOptions, onLoopback, pubsubOptions } from '../../cloud-sdks.ts'
 
 /** The stream, the topic of Pub/Sub and the topic of all MQTT messages. It has one partition. */

@@ -1,6 +1,6 @@
 import { CompressionTypes, Partitioners } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import type { EmbeddedBroker } from '../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../src/embed/index.ts'
 import { HOST } from '../../host.ts'
 import {

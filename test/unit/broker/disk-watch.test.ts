@@ -6,7 +6,7 @@ import { DiskWatch } from '../../../src/broker/disk-watch.ts'
 import { LogManager } from '../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { DiskError } from '../../../src/env/env.ts'
-import { NodeDisk } from '../../../src/env/node/disk.ts'
+import { NodeDisk } from '../../../src/env/node/disk/disk.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { testEnv } from './log/harness.ts'
 

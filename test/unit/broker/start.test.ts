@@ -7,7 +7,7 @@ import { BrokerConfig, type BrokerKey } from '../../../src/config/broker-config.
 import type { Disk } from '../../../src/env/env.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
-import { NodeNetwork } from '../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../src/env/node/net/network.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { BrokerClient } from '../../broker-client.ts'

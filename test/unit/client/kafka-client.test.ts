@@ -5,7 +5,7 @@ import { startBroker } from '../../../src/embed/index.ts'
 import { ControllableClock } from '../../../src/env/controllable/clock.ts'
 import type { Socket } from '../../../src/env/env.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
-import { NodeNetwork } from '../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../src/env/node/net/network.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 

@@ -8,7 +8,7 @@ import {
   UnknownOutcome,
 } from '../../../src/client/publisher.ts'
 import { createPartitions, deleteTopics } from '../../../src/client/topics.ts'
-import type { FaultAction } from '../../../src/embed/contract.ts'
+import type { FaultAction } from '../../../src/embed/contract/contract.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { startGateway, type TestGateway } from '../gateways/gateway.ts'

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { differencesOf, valuesText } from '../../../src/config/cluster/differences.ts'
+import { takeoverOf } from '../../../src/config/cluster/inherited-settings.ts'
 import { settingsOfConfig } from '../../../src/config/cluster/node-settings.ts'
 import { appliesToTopic, riskyKeys } from '../../../src/config/cluster/risks.ts'
-import { takeoverOf } from '../../../src/config/cluster/takeover.ts'
 import { brokerKeyRows } from '../../../src/config/keys.ts'
 import { applyingSettings } from '../../../src/config/stored-settings.ts'
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { takeoverFactor } from '../../../src/broker/takeover.ts'
+import { takeoverFactor } from '../../../src/broker/failover-growth.ts'
 import { MIB } from '../../../src/config/keys/row.ts'
 import {
   type Accumulating,

@@ -1,9 +1,9 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
-import { adminApi } from '../../../src/embed/admin-api.ts'
-import { AdminBrokers } from '../../../src/embed/admin-brokers.ts'
+import { adminApi } from '../../../src/embed/admin/admin-api.ts'
+import { AdminBrokers } from '../../../src/embed/admin/admin-brokers.ts'
 import { type EmbeddedBroker, startBroker } from '../../../src/embed/index.ts'
-import { nodeHttp } from '../../../src/env/node/http.ts'
+import { nodeHttp } from '../../../src/env/node/http/http.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { openHttpPort } from '../../../src/http/http-port.ts'
 

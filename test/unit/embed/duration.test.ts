@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { durationMs } from '../../../src/embed/duration.ts'
+import { durationMs } from '../../../src/embed/contract/duration.ts'
 
 describe('durationMs', () => {
   it.each([

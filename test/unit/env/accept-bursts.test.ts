@@ -1,8 +1,8 @@
 import net from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { AcceptBursts } from '../../../src/env/node/accept-bursts.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
-import { NodeNetwork } from '../../../src/env/node/network.ts'
+import { AcceptBursts } from '../../../src/env/node/net/accept-bursts.ts'
+import { NodeNetwork } from '../../../src/env/node/net/network.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { turns } from '../manual-clock.ts'
 

@@ -4,7 +4,7 @@ import net from 'node:net'
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { NodeDisk } from '../../../src/env/node/disk.ts'
+import { NodeDisk } from '../../../src/env/node/disk/disk.ts'
 import { imitate } from './platform.ts'
 
 const HOLDER = path.join(import.meta.dirname, 'lock-holder.ts')

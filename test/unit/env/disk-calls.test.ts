@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type CallKind, DiskCalls } from '../../../src/env/node/disk-calls.ts'
+import { type CallKind, DiskCalls } from '../../../src/env/node/disk/disk-calls.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 function pool(threads: number) {

@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type Disk, DiskError } from '../../../src/env/env.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
-import { NodeDisk } from '../../../src/env/node/disk.ts'
+import { NodeDisk } from '../../../src/env/node/disk/disk.ts'
 import { SimulatedDisk } from '../../sim/disk.ts'
 
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'ottla-disk-'))

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 
 const MIB = 1024 * 1024
-const source = new URL('../../../src/env/node/freed-memory.ts', import.meta.url)
+const source = new URL('../../../src/env/node/memory/freed-memory.ts', import.meta.url)
 const hasGlibc = process.report.getReport().header.glibcVersionRuntime !== undefined
 
 // It has a process of its own, whose memory no other test changes.

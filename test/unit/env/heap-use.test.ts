@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 
-const MODULE = new URL('../../../src/env/node/heap-use.ts', import.meta.url)
+const MODULE = new URL('../../../src/env/node/memory/heap-use.ts', import.meta.url)
 
 /** Fills a heap of 64 MiB with 100. Without a container, only a flag makes a heap that small. */
 function fillHeap(isFlagSeen: boolean) {

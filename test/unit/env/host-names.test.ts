@@ -1,6 +1,6 @@
 import net from 'node:net'
 import { describe, expect, test } from 'vitest'
-import { HostNames } from '../../../src/env/node/host-names.ts'
+import { HostNames } from '../../../src/env/node/net/host-names.ts'
 
 const LOCAL = [{ address: '127.0.0.1', family: 4 }]
 

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { OutgoingHttp, OutgoingHttpOptions } from '../../../src/env/env.ts'
-import { HostNames } from '../../../src/env/node/host-names.ts'
-import { NodeHttpClient } from '../../../src/env/node/http-client.ts'
+import { NodeHttpClient } from '../../../src/env/node/http/http-client.ts'
+import { HostNames } from '../../../src/env/node/net/host-names.ts'
 import { selfSigned } from '../../../src/security/self-signed.ts'
 import { type Receiver, startReceiver } from '../../receiver.ts'
 

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import net from 'node:net'
 import { onTestFinished } from 'vitest'
 import type { HttpLimits, HttpListenOptions, TlsServerSettings } from '../../../src/env/env.ts'
-import { nodeHttp } from '../../../src/env/node/http.ts'
+import { nodeHttp } from '../../../src/env/node/http/http.ts'
 import { selfSigned } from '../../../src/security/self-signed.ts'
 
 const LIMITS: HttpLimits = {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import net from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { HttpLimits, HttpRequest, HttpResponse } from '../../../src/env/env.ts'
-import { nodeHttp } from '../../../src/env/node/http.ts'
+import { nodeHttp } from '../../../src/env/node/http/http.ts'
 import { readBody } from '../../../src/http/request-body.ts'
 import { httpRequest } from '../../raw-http.ts'
 

@@ -1,5 +1,5 @@
 import { DirectoryInUse } from '../../../src/env/env.ts'
-import { NodeDisk } from '../../../src/env/node/disk.ts'
+import { NodeDisk } from '../../../src/env/node/disk/disk.ts'
 
 // A process that locks a directory, reports the result, and runs until it is killed.
 const [directory, platform] = process.argv.slice(2)

@@ -11,8 +11,8 @@ import {
   TlsError,
   type TlsServerSettings,
 } from '../../../src/env/env.ts'
-import { NodeNetwork } from '../../../src/env/node/network.ts'
-import { openSslName } from '../../../src/env/node/network-tls.ts'
+import { NodeNetwork } from '../../../src/env/node/net/network.ts'
+import { openSslName } from '../../../src/env/node/net/network-tls.ts'
 import { systemCalls } from '../../../src/env/node/system-calls.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { selfSigned } from '../../../src/security/self-signed.ts'

@@ -2,8 +2,8 @@ import fs from 'node:fs'
 import os from 'node:os'
 import path from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { parentCgroupLimitBytes } from '../../../src/env/node/parent-cgroup.ts'
-import { machineMemory } from '../../../src/env/node/usable-memory.ts'
+import { parentCgroupLimitBytes } from '../../../src/env/node/memory/parent-cgroup.ts'
+import { machineMemory } from '../../../src/env/node/memory/usable-memory.ts'
 
 const NONE = '9223372036854771712'
 const v1 = (folder: string, own: string, lowest: string) => ({

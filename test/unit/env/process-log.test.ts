@@ -2,8 +2,8 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { ProcessLog } from '../../../src/env/node/logger.ts'
-import { prettyLine } from '../../../src/env/node/pretty-line.ts'
+import { ProcessLog } from '../../../src/env/node/terminal/logger.ts'
+import { prettyLine } from '../../../src/env/node/terminal/pretty-line.ts'
 
 let directory: string
 let path: string

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { SpillingSet } from '../../../src/env/node/spilling-set.ts'
+import { SpillingSet } from '../../../src/env/node/disk/spilling-set.ts'
 import { SeededRandom } from '../../sim/seeded-random.ts'
 
 it('has the members of a Set, holds few at a time, and leaves no file', async () => {

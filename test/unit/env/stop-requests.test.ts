@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { onStopRequest } from '../../../src/env/node/stop-requests.ts'
+import { onStopRequest } from '../../../src/env/node/process/stop-requests.ts'
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['performance'] })

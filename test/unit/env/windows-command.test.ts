@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { windowsCommand } from '../../../src/env/node/child-process.ts'
+import { windowsCommand } from '../../../src/env/node/process/child-process.ts'
 
 it.each([
   [['npm', 'test', '--', '--grep=a'], 'npm test -- --grep=a'],

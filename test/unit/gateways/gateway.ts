@@ -1,7 +1,7 @@
 import { createAcls } from '../../../src/client/acls.ts'
 import type { KafkaClient } from '../../../src/client/kafka-client.ts'
 import { alterQuota } from '../../../src/client/quotas.ts'
-import type { EmbeddedBroker, StartBrokerOptions } from '../../../src/embed/contract.ts'
+import type { EmbeddedBroker, StartBrokerOptions } from '../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../src/embed/index.ts'
 import {
   CLUSTER_NAME,

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
-import type { BrokerLogger } from '../../../src/embed/contract.ts'
+import type { BrokerLogger } from '../../../src/embed/contract/contract.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { type Hook, type Receiver, startReceiver } from '../../receiver.ts'
 import { soon } from './events/clients.ts'

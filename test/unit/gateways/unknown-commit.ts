@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import { TransactionalProducer } from '../../../src/client/transactional-producer.ts'
-import type { EmbeddedBroker } from '../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../src/embed/contract/contract.ts'
 import { clusterClient } from '../../cluster-client.ts'
 
 /** Runs a call whose commit is stored. The response is lost, and the retry finds itself fenced. */

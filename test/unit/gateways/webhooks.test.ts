@@ -9,7 +9,7 @@ import {
   type NewSubscription,
   type Subscriptions,
   subscriptionsAt,
-} from '../../../src/embed/subscriptions.ts'
+} from '../../../src/embed/contract/subscriptions.ts'
 import { type Answer, type Received, type Receiver, startReceiver } from '../../receiver.ts'
 import { tool } from '../cli/tools/tool-run.ts'
 import { type LogLine, recordingLogger } from '../recording-logger.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import { reservedPorts } from '../../../src/env/free-ports.ts'
-import { NodeNetwork } from '../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../src/env/node/net/network.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { HOST } from '../../host.ts'

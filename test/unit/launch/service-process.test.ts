@@ -3,7 +3,7 @@ import { connect } from 'node:net'
 import { pino } from 'pino'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { NetworkError, type Socket } from '../../../src/env/env.ts'
-import { connectPrivately, openPrivatePort } from '../../../src/env/node/private-port.ts'
+import { connectPrivately, openPrivatePort } from '../../../src/env/node/process/private-port.ts'
 import { fieldsOf, sendingLogger } from '../../../src/launch/service-process/log-lines.ts'
 
 describe('the socket for the process of the services', () => {

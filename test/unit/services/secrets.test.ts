@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { Webhook } from 'standardwebhooks'
 import { expect, it, onTestFinished } from 'vitest'
-import type { EmbeddedBroker } from '../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../src/embed/contract/contract.ts'
 import { libraryOf } from '../../releases/deployments.ts'
 import {
   CONNECTOR,

@@ -1,5 +1,5 @@
 import { bigBuffers } from '../../../base/big-buffers.ts'
-import { mainThread } from '../../../env/node/thread.ts'
+import { mainThread } from '../../../env/node/process/thread.ts'
 import { HEADER_BYTES } from '../../../records/batch.ts'
 import { codecWork } from '../../../records/decompress.ts'
 import { type Admission, admit } from '../writing/append-check.ts'

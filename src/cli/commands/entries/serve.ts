@@ -1,4 +1,4 @@
-import { onStopRequest } from '../../../env/node/stop-requests.ts'
+import { onStopRequest } from '../../../env/node/process/stop-requests.ts'
 import { helpOption, optionRows } from '../../help.ts'
 import { type StartFlags, serveOptions } from '../../options.ts'
 import { parseServe } from '../../parse-serve.ts'

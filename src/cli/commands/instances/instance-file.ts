@@ -3,7 +3,7 @@
 // each data directory. Release 0.3.0 has only those copies, and reads ours.
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { uptime } from 'node:os'
-import { type Identity, isSameProcessAlive } from '../../../env/node/directory-lock.ts'
+import { type Identity, isSameProcessAlive } from '../../../env/node/disk/directory-lock.ts'
 import type { Control } from '../../local-cluster/cluster-file.ts'
 
 export const DETACHED_FOLDER = '.ottla'

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
-import { ownIdentity } from '../../../env/node/directory-lock.ts'
+import { ownIdentity } from '../../../env/node/disk/directory-lock.ts'
 import type { ClusterStatus } from '../../local-cluster/cluster-status.ts'
 import type { StartFlags } from '../../options.ts'
 import { printedReports } from '../output.ts'

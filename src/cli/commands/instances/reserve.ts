@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync }
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { DirectoryInUse, type DirectoryLock } from '../../../env/env.ts'
-import { lockDirectory } from '../../../env/node/directory-lock.ts'
+import { lockDirectory } from '../../../env/node/disk/directory-lock.ts'
 import type { StartFlags } from '../../options.ts'
 import { complain } from '../failure.ts'
 import { forget } from '../stop.ts'

@@ -2,7 +2,7 @@
 import { accessSync, constants, lstatSync, mkdirSync, readdirSync, statSync } from 'node:fs'
 import { homedir, hostname, tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { NodeDisk } from '../../../env/node/disk.ts'
+import { NodeDisk } from '../../../env/node/disk/disk.ts'
 import { type Instance, isAlive, orNothing, readInstance, removeInstance } from './instance-file.ts'
 
 /** With this many files in the list, a start removes those of processes that have ended. */

@@ -7,8 +7,8 @@ import { CONTROLLER_NAME, quorumPlace } from '../../../broker/quorum/quorum-conf
 import { type Voter, VoterSet } from '../../../broker/quorum/voter-set.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { listenersOf } from '../../../config/listeners.ts'
-import { NodeDisk } from '../../../env/node/disk.ts'
-import { hostname } from '../../../env/node/network-host.ts'
+import { NodeDisk } from '../../../env/node/disk/disk.ts'
+import { hostname } from '../../../env/node/net/network-host.ts'
 import {
   credentialFrom,
   MAX_ITERATIONS,

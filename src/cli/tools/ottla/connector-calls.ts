@@ -1,7 +1,11 @@
 /** The REST API of Ottla's workers and of Kafka Connect's, as the commands use it. */
 import { withoutPasswords } from '../../../base/secrets.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { callGateway, type GatewayAccess, GatewayRefusal } from '../../../embed/gateway-call.ts'
+import {
+  callGateway,
+  type GatewayAccess,
+  GatewayRefusal,
+} from '../../../embed/contract/gateway-call.ts'
 import { NetworkError } from '../../../env/env.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import type {

@@ -1,7 +1,7 @@
 /** Calls IoT Hub's HTTP routes on the MQTT port, for the commands of `ottla device`. */
 import { NEEDS } from '../../../base/known-phrases.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { callGateway, GatewayRefusal } from '../../../embed/gateway-call.ts'
+import { callGateway, GatewayRefusal } from '../../../embed/contract/gateway-call.ts'
 import { DEVICE_ID_RULE, isDeviceId } from '../../../gateways/mqtt/iot-hub/devices/device-id.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'

@@ -1,5 +1,5 @@
 import { withoutPasswords } from '../../../base/secrets.ts'
-import type { Subscription } from '../../../embed/subscriptions.ts'
+import type { Subscription } from '../../../embed/contract/subscriptions.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
 import { noticesText } from './notices-output.ts'
 import { facts, type Output, table } from './output.ts'

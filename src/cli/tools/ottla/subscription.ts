@@ -1,13 +1,13 @@
 import { countWithNoun } from '../../../base/plural.ts'
 import { withoutPasswords } from '../../../base/secrets.ts'
-import { durationMs } from '../../../embed/duration.ts'
-import { GatewayRefusal } from '../../../embed/gateway-call.ts'
+import { durationMs } from '../../../embed/contract/duration.ts'
+import { GatewayRefusal } from '../../../embed/contract/gateway-call.ts'
 import {
   type AdoptableSubscriptions,
   type NewSubscription,
   type Subscription,
   subscriptionsAt,
-} from '../../../embed/subscriptions.ts'
+} from '../../../embed/contract/subscriptions.ts'
 import { pause } from '../../../env/pause.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'

@@ -1,5 +1,5 @@
 import { MIB } from '../../../config/keys/row.ts'
-import { startWorker } from '../../../env/node/worker-process.ts'
+import { startWorker } from '../../../env/node/process/worker-process.ts'
 import { analyzeTopic } from '../../../services/analysis/analyze.ts'
 import {
   noteOn,

@@ -1,6 +1,6 @@
 import { listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { startWorker } from '../../../env/node/worker-process.ts'
+import { startWorker } from '../../../env/node/process/worker-process.ts'
 import { Registry } from '../../../services/registry/registry.ts'
 import { routes } from '../../../services/registry/routes.ts'
 import { COMPATIBILITY_LEVELS } from '../../../services/schemas/levels.ts'

@@ -1,7 +1,7 @@
 import { unescape as decoded } from 'node:querystring'
 import { isObject, parsedJson } from '../../../base/json/json.ts'
 import { NetworkError } from '../../../env/env.ts'
-import { nodeHttp } from '../../../env/node/http.ts'
+import { nodeHttp } from '../../../env/node/http/http.ts'
 import { RegistryError } from '../../../services/schemas/registry-error.ts'
 import {
   askRegistry,

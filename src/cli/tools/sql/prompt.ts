@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { LineEditor } from '../../../env/node/line-editor.ts'
+import { LineEditor } from '../../../env/node/terminal/line-editor.ts'
 import { normalizedSql } from '../../../services/sql/engine/normalized-sql.ts'
 import { isOneOf, statementsOf, tokensOf } from '../../../services/sql/engine/tokens.ts'
 import type { ToolContext } from '../context.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { privateFolder } from '../../../env/node/private-folder.ts'
+import { privateFolder } from '../../../env/node/disk/private-folder.ts'
 import { DISCARDED } from '../../../services/sql/adhoc/run-ad-hoc.ts'
 import type { Column, ResultSink, Session } from '../../../services/sql/adhoc/session.ts'
 import { isQuery } from '../../../services/sql/adhoc/statement-tokens.ts'

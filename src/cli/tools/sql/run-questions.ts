@@ -1,5 +1,5 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { usableCores } from '../../../env/node/cores.ts'
+import { usableCores } from '../../../env/node/process/cores.ts'
 import { Session, type SessionOptions } from '../../../services/sql/adhoc/session.ts'
 import { DEFAULT_MEMORY_BYTES } from '../../../services/sql/engine/database.ts'
 import { normalizedSql } from '../../../services/sql/engine/normalized-sql.ts'

@@ -1,7 +1,7 @@
 import { mkdir, open, rmdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ObjectStoreError } from '../../object-store.ts'
-import { fsync } from '../file-sync.ts'
+import { fsync } from '../disk/file-sync.ts'
 import { codeOf, unlessMissing } from './file-calls.ts'
 
 /** Creating a folder is retried, since another caller may remove it as empty at the same moment. */

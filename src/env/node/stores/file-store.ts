@@ -10,7 +10,7 @@ import {
   type StoredObject,
   type WriteCondition,
 } from '../../object-store.ts'
-import { fdatasync } from '../file-sync.ts'
+import { fdatasync } from '../disk/file-sync.ts'
 import { digestOf } from './digest.ts'
 import { FileCalls, unlessMissing } from './file-calls.ts'
 import { FileFolders, syncFolder } from './file-folders.ts'

@@ -1,7 +1,7 @@
 import { errorText } from '../../../base/error-text.ts'
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { environmentVariables } from '../../../env/node/variables.ts'
+import { environmentVariables } from '../../../env/node/process/variables.ts'
 import type { Job } from '../../jobs/job.ts'
 import { KeptNotices } from '../../jobs/kept-notices.ts'
 import { JobError } from '../../jobs/messages.ts'

@@ -1,5 +1,5 @@
 import type { DuckDBConnection, DuckDBInstance, DuckDBType, DuckDBValue } from '@duckdb/node-api'
-import { type PrivateFolder, privateFolder } from '../../../env/node/private-folder.ts'
+import { type PrivateFolder, privateFolder } from '../../../env/node/disk/private-folder.ts'
 import { type DuckDb, loadDuckDb } from './duckdb.ts'
 import { quoteText } from './quoting.ts'
 

@@ -20,7 +20,7 @@ import { Peers } from '../../../../src/broker/peer/peers.ts'
 import { Acknowledge } from '../../../../src/broker/share/delivery.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
-import { NodeNetwork } from '../../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../../src/env/node/net/network.ts'
 import {
   Operation,
   PatternType,

@@ -8,7 +8,7 @@ import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-conf
 import type { Clock } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
-import { NodeNetwork } from '../../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../../src/env/node/net/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
 import type { ObjectStore } from '../../../../src/env/object-store.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import type { ToThread } from '../../../../src/broker/log/checker/messages.ts'
 import type { StartThread } from '../../../../src/env/env.ts'
-import { threadsOf } from '../../../../src/env/node/thread.ts'
+import { threadsOf } from '../../../../src/env/node/process/thread.ts'
 
 const script = fileURLToPath(new URL('../../../../dist/checker-thread.js', import.meta.url))
 

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
-import { NodeDisk } from '../../../../src/env/node/disk.ts'
+import { NodeDisk } from '../../../../src/env/node/disk/disk.ts'
 import { append, TOPIC_ID, testEnv, topicConfig } from './harness.ts'
 
 /** Opens a log of several segments anew on real files, so that little of it is in memory. */

@@ -18,7 +18,7 @@ import {
   DiskError,
 } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
-import { NodeDisk } from '../../../../src/env/node/disk.ts'
+import { NodeDisk } from '../../../../src/env/node/disk/disk.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { ManualClock, SettlingClock } from '../../manual-clock.ts'
 import { type LogLine, recordingLogger } from '../../recording-logger.ts'

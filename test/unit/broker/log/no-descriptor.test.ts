@@ -14,7 +14,7 @@ import {
 import { MetadataStorage } from '../../../../src/broker/quorum/metadata-storage.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { DiskError } from '../../../../src/env/env.ts'
-import { NodeDisk } from '../../../../src/env/node/disk.ts'
+import { NodeDisk } from '../../../../src/env/node/disk/disk.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { append, openLog, TOPIC_ID, testEnv, topicConfig, until } from './harness.ts'
 

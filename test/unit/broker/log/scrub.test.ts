@@ -3,7 +3,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import type { Log } from '../../../../src/broker/log/log.ts'
-import { NodeDisk } from '../../../../src/env/node/disk.ts'
+import { NodeDisk } from '../../../../src/env/node/disk/disk.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { append, batchOf, openLog, testEnv } from './harness.ts'
 

@@ -4,7 +4,7 @@ import { QuorumAdministration } from '../../../../src/broker/quorum/quorum-admin
 import type { Disk, Env } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
-import { NodeNetwork } from '../../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../../src/env/node/net/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
 import { PauseAwareClock } from '../../../../src/env/pause-aware-clock.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'

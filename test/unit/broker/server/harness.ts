@@ -9,7 +9,7 @@ import type {
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
 import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
-import { NodeNetwork } from '../../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../../src/env/node/net/network.ts'
 import { RawClient } from '../../../raw-client.ts'
 import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 import { heartbeat } from './frames.ts'

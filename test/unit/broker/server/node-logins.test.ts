@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { reservedPorts } from '../../../../src/env/free-ports.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
-import { NodeNetwork } from '../../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../../src/env/node/net/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
 import { authenticate } from '../../../../src/security/sasl/sasl-client.ts'
 import { BrokerClient } from '../../../broker-client.ts'

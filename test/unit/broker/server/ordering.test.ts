@@ -17,7 +17,7 @@ import {
   NO_RESPONSE,
   type RequestContext,
 } from '../../../../src/broker/api/request-context.ts'
-import { NodeDisk } from '../../../../src/env/node/disk.ts'
+import { NodeDisk } from '../../../../src/env/node/disk/disk.ts'
 import { requestFrame, responseIn } from '../../../raw-client.ts'
 import { fetch, heartbeat, produce } from './frames.ts'
 import { answered, frozenClock, Latch, serve } from './harness.ts'

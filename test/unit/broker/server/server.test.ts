@@ -8,7 +8,7 @@ import {
   type ListenerOptions,
 } from '../../../../src/broker/server/server-options.ts'
 import type { Listener, PeerLocation, Socket } from '../../../../src/env/env.ts'
-import { NodeNetwork } from '../../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../../src/env/node/net/network.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { HOST } from '../../../host.ts'
 import { RawClient } from '../../../raw-client.ts'

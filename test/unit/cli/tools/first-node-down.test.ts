@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type EmbeddedCluster, startBroker, startCluster } from '../../../../src/embed/index.ts'
 import { type Network, NetworkError } from '../../../../src/env/env.ts'
-import { NodeNetwork } from '../../../../src/env/node/network.ts'
+import { NodeNetwork } from '../../../../src/env/node/net/network.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { type ToolInput, tool } from './tool-run.ts'

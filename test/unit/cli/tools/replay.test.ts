@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
-import type { EmbeddedBroker, StartBrokerOptions } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker, StartBrokerOptions } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { tool } from './tool-run.ts'
 

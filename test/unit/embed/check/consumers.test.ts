@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
-import type { EmbeddedBroker, EmbeddedKafka } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker, EmbeddedKafka } from '../../../../src/embed/contract/contract.ts'
 import { connected } from '../../../connected.ts'
 import { adviceOf, Consumer, checked, faultsOf, kafkajs } from './scene.ts'
 

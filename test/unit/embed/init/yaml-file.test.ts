@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
 import { parse, stringify, type ToStringOptions } from 'yaml'
-import { ANYTHING } from '../../../../src/embed/checked-options.ts'
 import { YamlFile } from '../../../../src/embed/init/yaml-file.ts'
+import { ANYTHING } from '../../../../src/embed/options/checked-options.ts'
 import { folderWith } from './files.ts'
 
 const jsonOf = (text: string) => new YamlFile('f', text).checked(ANYTHING)

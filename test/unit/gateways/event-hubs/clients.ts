@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest'
 import { EMULATOR_LOGIN } from '../../../../src/config/event-hubs.ts'
-import type { ServiceAddresses } from '../../../../src/embed/contract.ts'
+import type { ServiceAddresses } from '../../../../src/embed/contract/contract.ts'
 import { WireClient } from './wire-client.ts'
 
 type Node = Pick<ServiceAddresses, 'eventHubsUrl'>

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import type { EmbeddedCluster } from '../../../../src/embed/contract.ts'
+import type { EmbeddedCluster } from '../../../../src/embed/contract/contract.ts'
 import { startBroker, startCluster } from '../../../../src/embed/index.ts'
 import { uint } from '../../../../src/gateways/event-hubs/amqp/values.ts'
 import { HOST } from '../../../host.ts'

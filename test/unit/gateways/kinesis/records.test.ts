@@ -1,7 +1,7 @@
 import { decode, encode, Tagged } from 'cborg'
 import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { SequenceNumbers } from '../../../../src/gateways/kinesis/records/sequence-numbers.ts'
 import { newStream } from '../../../../src/gateways/kinesis/streams/stream.ts'

@@ -2,7 +2,7 @@ import type { Shard } from '@aws-sdk/client-kinesis'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
 import { createPartitions, describeTopics } from '../../../../src/client/topics.ts'
-import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import {
   equalRanges,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { delivery } from './conformance/delivery.ts'
 import { format } from './conformance/format.ts'

@@ -11,7 +11,7 @@ import {
   onTestFinished,
 } from 'vitest'
 import { WebSocket } from 'ws'
-import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { Memory } from '../../../../src/gateways/mqtt/connection/memory.ts'
 import { type LogLine, recordingLogger } from '../../recording-logger.ts'

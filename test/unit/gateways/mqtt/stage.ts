@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import type { EmbeddedBroker, StartBrokerOptions } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker, StartBrokerOptions } from '../../../../src/embed/contract/contract.ts'
 import { type ConnectOptions, type Version, WireClient } from './wire-client.ts'
 
 /** With one partition all messages are in order, so a later one shows that none is missing. */

@@ -2,7 +2,7 @@ import { afterAll, beforeEach, vi } from 'vitest'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import type { Env } from '../../../../src/env/env.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
-import { nodeHttp } from '../../../../src/env/node/http.ts'
+import { nodeHttp } from '../../../../src/env/node/http/http.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import type { Fields } from '../../../../src/gateways/pubsub/messages/types.ts'
 import {

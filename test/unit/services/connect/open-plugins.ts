@@ -1,4 +1,4 @@
-import { nodeHttp } from '../../../../src/env/node/http.ts'
+import { nodeHttp } from '../../../../src/env/node/http/http.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { openConverter } from '../../../../src/services/connect/converters/open.ts'
 import type { Config } from '../../../../src/services/connect/plugins/definition.ts'

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { createAcls } from '../../../../src/client/acls.ts'
 import { commitOffsets } from '../../../../src/client/committed-offsets.ts'
 import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
-import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { startStandalone } from '../../../../src/launch/service-host.ts'

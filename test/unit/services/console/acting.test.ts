@@ -7,7 +7,7 @@ import { Publisher, type RecordToPublish } from '../../../../src/client/publishe
 import { deleteRecords } from '../../../../src/client/records-deletion.ts'
 import { moveShareGroup, shareOffsets } from '../../../../src/client/share-offsets.ts'
 import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
-import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import type { Point, RecordData } from '../../../../src/services/console/data.ts'
 import { newExportSlots } from '../../../../src/services/console/export.ts'

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
 import { Publisher, type RecordToPublish } from '../../../../src/client/publisher.ts'
-import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import type { CopyData } from '../../../../src/services/console/data.ts'
 import {

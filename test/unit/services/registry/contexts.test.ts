@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { startWorker } from '../../../../src/env/node/worker-process.ts'
+import { startWorker } from '../../../../src/env/node/process/worker-process.ts'
 import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { registryOfFile } from './registry-client.ts'

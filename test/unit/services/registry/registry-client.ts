@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach } from 'vitest'
 import { Producer } from '../../../../src/client/producer.ts'
-import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { type LogLine, recordingLogger } from '../../recording-logger.ts'

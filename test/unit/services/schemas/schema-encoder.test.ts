@@ -1,6 +1,6 @@
 import { afterAll, expect, it } from 'vitest'
 import { startBroker } from '../../../../src/embed/index.ts'
-import { startWorker } from '../../../../src/env/node/worker-process.ts'
+import { startWorker } from '../../../../src/env/node/process/worker-process.ts'
 import { UnknownSchema } from '../../../../src/services/schemas/schema-cache.ts'
 import { ValueMismatch } from '../../../../src/services/schemas/schema-encoder.ts'
 import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'

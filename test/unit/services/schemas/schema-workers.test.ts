@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
 import type { StartWorker } from '../../../../src/env/env.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
-import { startWorker } from '../../../../src/env/node/worker-process.ts'
+import { startWorker } from '../../../../src/env/node/process/worker-process.ts'
 import type { SchemaSource } from '../../../../src/services/schemas/schema-source.ts'
 import {
   SchemaWorkers,

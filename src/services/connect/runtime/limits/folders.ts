@@ -1,4 +1,4 @@
-import { isWithin, realPath } from '../../../../env/node/real-path.ts'
+import { isWithin, realPath } from '../../../../env/node/disk/real-path.ts'
 import { LIMIT_KEYS } from './keys.ts'
 import type { Limits } from './limits.ts'
 

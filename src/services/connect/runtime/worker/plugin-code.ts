@@ -1,4 +1,4 @@
-import { expectShortLivedObjects } from '../../../../env/node/heap-room.ts'
+import { expectShortLivedObjects } from '../../../../env/node/memory/heap-room.ts'
 import { ConnectError } from '../../errors.ts'
 import { s3Sink } from '../../files/definition.ts'
 import { confluentPostgresSink, postgresSink } from '../../postgres/sink/definition.ts'

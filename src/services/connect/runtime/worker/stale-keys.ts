@@ -4,7 +4,7 @@ import { isObject, parsedJson } from '../../../../base/json/json.ts'
 import { BrokerError } from '../../../../client/broker-error.ts'
 import { Leaders } from '../../../../client/leaders.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
-import { SpillingSet } from '../../../../env/node/spilling-set.ts'
+import { SpillingSet } from '../../../../env/node/disk/spilling-set.ts'
 import { partitionOfKey } from '../../../../records/key-partition.ts'
 import {
   type OffsetRange,

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { deleteTopics } from '../../../../../src/client/topics.ts'
 import { TransactionalProducer } from '../../../../../src/client/transactional-producer.ts'
-import type { EmbeddedBroker } from '../../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../../src/embed/index.ts'
 import { quietLogger } from '../../../../../src/env/quiet-logger.ts'
 import {

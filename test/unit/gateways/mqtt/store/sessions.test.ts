@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { deleteRecords } from '../../../../../src/client/records-deletion.ts'
 import { createPartitions, deleteTopics } from '../../../../../src/client/topics.ts'
 import { TransactionalProducer } from '../../../../../src/client/transactional-producer.ts'
-import type { EmbeddedBroker } from '../../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../../src/embed/index.ts'
 import { clusterClient } from '../../../../cluster-client.ts'
 import { Device, type DeviceOptions, numbers } from './device.ts'

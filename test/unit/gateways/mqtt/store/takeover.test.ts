@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { EmbeddedBroker } from '../../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../../src/embed/index.ts'
 import { isConditional } from '../../../../../src/records/expected-offset.ts'
 import { Device } from './device.ts'

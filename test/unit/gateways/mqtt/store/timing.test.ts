@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import type { EmbeddedBroker } from '../../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../../src/embed/index.ts'
 import type { Timer } from '../../../../../src/env/env.ts'
 import { NodeClock } from '../../../../../src/env/node/clock.ts'

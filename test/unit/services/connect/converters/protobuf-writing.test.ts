@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { EmbeddedBroker } from '../../../../../src/embed/contract.ts'
+import type { EmbeddedBroker } from '../../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../../src/embed/index.ts'
 import { schemaText } from '../../../../../src/services/connect/converters/registry/protobuf-meta.ts'
 import { decimalSchema } from '../../../../../src/services/connect/data/logical-types.ts'
