@@ -1,5 +1,4 @@
 import { ErrorCode, type ShareFetchResponse } from '#protocol'
-import { getOrMake } from '../src/base/get-or-make.ts'
 import {
   Acknowledge,
   type AcquiredRecord,
@@ -203,7 +202,7 @@ export class ShareConsumer {
       names.set(topicId, topic.name ?? '')
       for (const { partitionIndex: partition, leaderId } of topic.partitions) {
         if (leaderId < 0 || !assigned.has(partition)) continue
-        getOrMake(byLeader, leaderId, () => []).push({ topicId, partition })
+        byLeader.getOrInsertComputed(leaderId, () => []).push({ topicId, partition })
         missing--
       }
     }

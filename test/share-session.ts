@@ -1,5 +1,4 @@
 import { ErrorCode, type ShareFetchResponse } from '#protocol'
-import { groupBy } from '../src/base/group-by.ts'
 import type { Acknowledgement } from '../src/client/acquired-records.ts'
 import type { BrokerConnection } from '../src/client/broker-connection.ts'
 import { BrokerError, errorIn, throwIfError } from '../src/client/broker-error.ts'
@@ -84,7 +83,7 @@ export class ShareSession {
         batchSize: maxRecords,
         shareAcquireMode: isStrict ? RECORD_LIMIT : undefined,
         topics: topicsOf(added.map((partition) => [partition, []])),
-        forgottenTopicsData: [...groupBy(forgotten, ({ topicId }) => topicId)].map(
+        forgottenTopicsData: [...Map.groupBy(forgotten, ({ topicId }) => topicId)].map(
           ([topicId, own]) => ({ topicId, partitions: own.map(({ partition }) => partition) }),
         ),
       }
@@ -223,7 +222,7 @@ function failAll(pending: ReadonlyMap<PartitionId, readonly Pending[]>, error: E
 
 /** Returns the `topics` of a ShareFetch or ShareAcknowledge request. */
 function topicsOf(partitions: readonly (readonly [PartitionId, readonly Acknowledgement[]])[]) {
-  return [...groupBy(partitions, ([{ topicId }]) => topicId)].map(([topicId, own]) => ({
+  return [...Map.groupBy(partitions, ([{ topicId }]) => topicId)].map(([topicId, own]) => ({
     topicId,
     partitions: own.map(([{ partition }, acknowledgements]) => ({
       partitionIndex: partition,

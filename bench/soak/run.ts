@@ -39,7 +39,6 @@ import { basename, dirname, join } from 'node:path'
 import { inspect, parseArgs } from 'node:util'
 import { startCluster } from '../../compat-tests/servers/cluster.ts'
 import { freePort } from '../../compat-tests/servers/readiness.ts'
-import { getOrMake } from '../../src/base/get-or-make.ts'
 import { SERVICES } from '../../src/launch/table.ts'
 import { connectionString } from '../../src/launch/variables.ts'
 import { clusterClient } from '../../test/cluster-client.ts'
@@ -178,10 +177,10 @@ const sent = new Map<string, Sent>()
 const around: Surroundings = {
   nodes,
   log,
-  sentTo: (topic) => getOrMake(sent, topic, () => new Map()),
+  sentTo: (topic) => sent.getOrInsertComputed(topic, () => new Map()),
   wrote(name, beganMs) {
     if (beganMs < calmSinceMs) return
-    getOrMake(writes, name, () => []).push(round(performance.now() - beganMs))
+    writes.getOrInsertComputed(name, () => []).push(round(performance.now() - beganMs))
   },
 }
 const workloads = [...KAFKA_WORKLOADS, ...serviceWorkloads(hook, lake)]
@@ -245,7 +244,7 @@ function usageOfNodes(): Record<string, Usage> {
     for (const { pid, script, usage } of id === 1 ? tree : []) {
       const name = `node 1 ${script}`
       const isLasting =
-        LASTING_PROCESSES.includes(name) && getOrMake(firstPids, name, () => pid) === pid
+        LASTING_PROCESSES.includes(name) && firstPids.getOrInsertComputed(name, () => pid) === pid
       all[isLasting ? name : `${name} ${pid}`] = usage
     }
   }

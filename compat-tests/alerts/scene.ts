@@ -5,7 +5,6 @@ import { createServer } from 'node:http'
 import { delimiter, dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { isDeepStrictEqual } from 'node:util'
-import { getOrMake } from '../../src/base/get-or-make.ts'
 import { workFolder } from '../operations/stateful-set.ts'
 import { type Config, configIn } from '../pipeline/site.ts'
 import { Command } from '../runner/command.ts'
@@ -87,7 +86,7 @@ export class Scene {
   /** Resolves to the rows of the last statement, each as text, sorted. */
   async sql(statements: string, database = this.name): Promise<string[]> {
     const { server } = this.stage
-    const connection = await getOrMake(this.#connections, database, async () => {
+    const connection = await this.#connections.getOrInsertComputed(database, async () => {
       await server.query(`create database ${database}`)
       return server.connect(database)
     })

@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { getOrMake } from '../../src/base/get-or-make.ts'
 import { Command } from '../runner/command.ts'
 import { compatFolder, python } from '../runner/toolchains.ts'
 
@@ -120,7 +119,7 @@ export class Group {
       const member = new Application(this.#address, name, this.#words, (report) => {
         if (report.event !== 'read') return
         const { partition, offset, value } = report
-        getOrMake(this.#read[partition]!, offset, () => new Set()).add(value)
+        this.#read[partition]!.getOrInsertComputed(offset, () => new Set()).add(value)
         this.highest[partition] = Math.max(this.highest[partition]!, value)
       })
       this.members.push(member)

@@ -2,7 +2,6 @@ import { EventEmitter, once } from 'node:events'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
-import { getOrMake } from '../../src/base/get-or-make.ts'
 import type { ClusterNode } from '../servers/cluster.ts'
 import { freePort } from '../servers/readiness.ts'
 
@@ -32,7 +31,7 @@ export class Network {
   #join(caller: Socket, calledId: number, port: number): void {
     const origins = new Map<ClusterNode, boolean>()
     const isOrigin = (node: ClusterNode) =>
-      getOrMake(origins, node, () => hasOtherEnd(node.process.pid, caller))
+      origins.getOrInsertComputed(node, () => hasOtherEnd(node.process.pid, caller))
     // A node can still reach itself.
     const isCut = () => this.#isolated.some((node) => isOrigin(node) !== (node.id === calledId))
     const events = this.#events

@@ -1,7 +1,6 @@
 // Writes src/config/like/recorded from the real broker of each release:
 //   npx tsx compat-tests/like/record.ts
 import { writeFileSync } from 'node:fs'
-import { getOrMake } from '../../src/base/get-or-make.ts'
 import { RELEASES } from '../../src/config/like/releases.ts'
 import { connect, startRelease } from './brokers.ts'
 import { readFacts } from './read-facts.ts'
@@ -14,7 +13,7 @@ for (const release of RELEASES) {
   try {
     const connection = await connect(kafka.address)
     for (const fact of await readFacts(connection)) {
-      getOrMake(facts, fact, () => []).push(release.replace('kafka-', ''))
+      facts.getOrInsertComputed(fact, () => []).push(release.replace('kafka-', ''))
     }
     connection.close()
   } finally {

@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { getOrMake } from '../../src/base/get-or-make.ts'
 import type { KafkaClient } from '../../src/client/kafka-client.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { clusterClient } from '../../test/cluster-client.ts'
@@ -98,7 +97,9 @@ export class Site {
 
   /** Resolves to the rows of a statement, each as text, sorted. */
   async rows(database: string, sql: string): Promise<string[]> {
-    const connection = getOrMake(this.#connections, database, () => this.server.connect(database))
+    const connection = this.#connections.getOrInsertComputed(database, () =>
+      this.server.connect(database),
+    )
     const { rows } = await (await connection).query(sql)
     return rows.map((row) => Object.values(row).map(String).join('|')).sort()
   }

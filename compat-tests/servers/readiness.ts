@@ -65,7 +65,7 @@ export function responses(host: string, port: number): Promise<boolean> {
     socket.on('error', () => finish(false))
     socket.on('close', () => finish(false))
     socket.on('connect', () => socket.write(metadataRequest()))
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       received.push(chunk)
       const response = Buffer.concat(received)
       if (response.length >= 12) finish(response.readInt32BE(8) > 0)

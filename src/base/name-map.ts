@@ -31,6 +31,18 @@ export class NameMap<Value> {
   set(name: string, value: Value): void {
     const key = hashable(name)
     this.#values.set(key, value)
+    this.#noteName(key, name)
+  }
+
+  getOrInsertComputed(name: string, make: () => Value): Value {
+    return this.#values.getOrInsertComputed(hashable(name), (key) => {
+      const value = make()
+      this.#noteName(key, name)
+      return value
+    })
+  }
+
+  #noteName(key: string, name: string): void {
     if (key === name) return
     this.#longNames ??= new Map()
     this.#longNames.set(key, name)

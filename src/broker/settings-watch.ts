@@ -1,7 +1,6 @@
 import { type ControlRequest, type ControlResponseBody, KafkaError } from '#protocol'
 import { Backoff } from '../base/backoff.ts'
 import { coalesceCalls } from '../base/coalesced.ts'
-import { getOrMake } from '../base/get-or-make.ts'
 import type { Endpoint } from '../base/host-port.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type Difference, differencesOf, valuesText } from '../config/cluster/differences.ts'
@@ -97,7 +96,9 @@ export class SettingsWatch {
   get own(): NodeSettings {
     const { config, metadata, readFile } = this.#options
     const { clusterId } = metadata.current
-    return getOrMake(this.#own, config.state, () => ownSettings(config, clusterId, readFile))
+    return this.#own.getOrInsertComputed(config.state, () =>
+      ownSettings(config, clusterId, readFile),
+    )
   }
 
   /** Updates `differences`, and resolves to true if they cover all brokers that are in service. */

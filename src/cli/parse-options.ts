@@ -1,4 +1,3 @@
-import { getOrMake } from '../base/get-or-make.ts'
 import { didYouMean } from '../base/nearest.ts'
 import { UsageError } from './usage-error.ts'
 
@@ -131,7 +130,7 @@ export function parseOptions(
       continue
     }
     const { name, attached } = optionOf(table, spelled(arg), abbreviates, seeHelp)
-    const own = getOrMake(values, name, () => [])
+    const own = values.getOrInsertComputed(name, () => [])
     order.push(name)
     const option = table[name]
     if (option?.argument === undefined) {

@@ -1,5 +1,4 @@
 import type { DescribeConfigsResponseResourceResult } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import { throwIfError } from './broker-error.ts'
 import { activeController, isController, nodeWithId } from './cluster-info.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -37,7 +36,7 @@ export type ConfigEntry = DescribeConfigsResponseResourceResult
 const RESOURCES_PER_REQUEST = 1_000
 
 function* requestsFor(resources: readonly ConfigResource[]) {
-  for (const [owner, own] of groupBy(resources, ownerOf)) {
+  for (const [owner, own] of Map.groupBy(resources, ownerOf)) {
     for (let from = 0; from < own.length; from += RESOURCES_PER_REQUEST) {
       yield [owner, own.slice(from, from + RESOURCES_PER_REQUEST)] as const
     }

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import { hasCode } from './broker-error.ts'
 import { commitOffsets, committedOffsets } from './committed-offsets.ts'
 import { GroupMember } from './group-member.ts'
@@ -131,7 +130,7 @@ export class Consumer {
       // Partitions that appear later are read from their start.
       isFirst ? this.#options.start : (this.#postponed.get(partitionKey(each)) ?? 'earliest')
     const added: Position[] = []
-    for (const [start, own] of groupBy(await this.#thoseUp(fresh, isFirst), startOf)) {
+    for (const [start, own] of Map.groupBy(await this.#thoseUp(fresh, isFirst), startOf)) {
       added.push(...(await startingPoints(this.#client, own, start)))
     }
     if (added.length === 0) return

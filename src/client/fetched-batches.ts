@@ -1,4 +1,3 @@
-import { groupBy } from '../base/group-by.ts'
 import {
   baseOffsetOf,
   isControl,
@@ -28,7 +27,7 @@ export function* fetchedBatches(fetched: FetchedPartition): Generator<FetchedPar
   const inOrder = [...(fetched.abortedTransactions ?? [])].sort(
     (left, right) => left.firstOffset - right.firstOffset,
   )
-  const aborted = groupBy(inOrder, ({ producerId }) => producerId)
+  const aborted = Map.groupBy(inOrder, ({ producerId }) => producerId)
   let rest = Buffer.concat(fetched.records ?? [])
   while (rest.length >= LENGTH_PREFIX_BYTES && rest.length >= sizeOf(rest, 0)) {
     const batch = rest.subarray(0, sizeOf(rest, 0))

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import { inChunks } from '../base/in-chunks.ts'
 import type { BrokerConnection } from './broker-connection.ts'
 import { errorIn, ifAvailable } from './broker-error.ts'
@@ -57,7 +56,7 @@ export async function groupLags(
   const ends = new Map(await ifAvailable(endOffsets(client, [...topics])))
   const lags = await partitionLags(client, progress, (topic) => ends.get(topic) ?? [])
   return new Map(
-    [...groupBy(lags, ({ groupId }) => groupId)].map(([id, own]) => [id, totalLag(own)]),
+    [...Map.groupBy(lags, ({ groupId }) => groupId)].map(([id, own]) => [id, totalLag(own)]),
   )
 }
 
@@ -118,7 +117,7 @@ export async function progressOfGroups(
   groups: readonly GroupListing[],
 ): Promise<ProgressOfGroup[]> {
   const progress: ProgressOfGroup[] = []
-  for (const [isShare, own] of groupBy(groups, ({ type }) => type.toLowerCase() === 'share')) {
+  for (const [isShare, own] of Map.groupBy(groups, ({ type }) => type.toLowerCase() === 'share')) {
     const ids = own.map(({ groupId }) => groupId)
     for (const some of inChunks(ids, GROUPS_PER_REQUEST)) {
       const read = isShare ? shareProgress : committedProgress
@@ -134,7 +133,7 @@ async function fromCoordinators(
   read: (coordinator: BrokerConnection, groupIds: readonly string[]) => Promise<ProgressOfGroup[]>,
 ): Promise<ProgressOfGroup[]> {
   const { coordinators } = await client.send('FindCoordinator', { keyType: GROUP, coordinatorKeys })
-  const byNode = groupBy(coordinators.filter(isGood), ({ nodeId }) => nodeId)
+  const byNode = Map.groupBy(coordinators.filter(isGood), ({ nodeId }) => nodeId)
   const ask = async (nodeId: number, keys: string[]) => read(await client.broker(nodeId), keys)
   const answers = [...byNode].map(([nodeId, own]) =>
     ifAvailable(

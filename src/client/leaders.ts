@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import type { BrokerConnection } from './broker-connection.ts'
 import { BrokerError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -90,7 +89,7 @@ export class Leaders {
   byLeader<Each extends TopicPartition>(
     partitions: readonly Each[],
   ): ReadonlyMap<number, readonly Each[]> {
-    return groupBy(partitions, (each) => this.of(each))
+    return Map.groupBy(partitions, (each) => this.of(each))
   }
 }
 

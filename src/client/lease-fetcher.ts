@@ -1,6 +1,5 @@
 import { type controlWire, ErrorCode } from '#protocol'
 import { Backoff } from '../base/backoff.ts'
-import { groupBy } from '../base/group-by.ts'
 import type { Timer } from '../env/env.ts'
 import { BrokerError, errorOfLeader, hasCode } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -83,7 +82,7 @@ export class LeaseFetcher {
       return
     }
     const usable = [...routes.leaders.keys()].filter((partition) => !this.#failed.has(partition))
-    for (const [leader, led] of groupBy(usable, (partition) => routes.leaders.get(partition))) {
+    for (const [leader, led] of Map.groupBy(usable, (partition) => routes.leaders.get(partition))) {
       if (leader === undefined || this.#busy.has(leader)) continue
       const unprepared = led.filter((partition) => !this.#prepared.has(partition))
       const wanted = this.#options.wanted()

@@ -1,6 +1,4 @@
 import { ErrorCode, LEASE_SETTLEMENTS } from '#protocol'
-import { getOrMake } from '../base/get-or-make.ts'
-import { groupBy } from '../base/group-by.ts'
 import { endOfTurn, pause } from '../env/pause.ts'
 import { type BrokerError, errorOfLeader, hasCode } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -96,9 +94,9 @@ export class Leases {
     const lease = typeof id === 'string' ? leaseOf(id) : id
     if (lease === undefined) return Promise.resolve(false)
     if (this.#pending.size === 0) void this.#sendPending()
-    const ofGroup = getOrMake(this.#pending, groupId, () => new Map<string, Pending[]>())
+    const ofGroup = this.#pending.getOrInsertComputed(groupId, () => new Map<string, Pending[]>())
     return new Promise((settled, failed) => {
-      getOrMake(ofGroup, topic, () => []).push({ lease, settlement, settled, failed })
+      ofGroup.getOrInsertComputed(topic, () => []).push({ lease, settlement, settled, failed })
     })
   }
 
@@ -118,10 +116,10 @@ export class Leases {
 
   /** Sends settlements to all leaders in parallel, so none holds up the others. Never rejects. */
   async #send(groupId: string, topic: string, pending: readonly Pending[]): Promise<void> {
-    const left = groupBy(pending, ({ lease }) => lease.partition)
+    const left = Map.groupBy(pending, ({ lease }) => lease.partition)
     const attempt = async () => {
       const routes = await this.#routesOf(topic, [...left.keys()])
-      const byLeader = groupBy([...left.keys()], (partition) => routes.leaders.get(partition))
+      const byLeader = Map.groupBy([...left.keys()], (partition) => routes.leaders.get(partition))
       const outcomes = await Promise.allSettled(
         [...byLeader].map(async ([leader, partitions]) => {
           if (leader !== undefined) return this.#sendTo(leader, routes, groupId, partitions, left)

@@ -1,7 +1,6 @@
 // Reads for people who look at a cluster that is partly down. Each resolves to what the brokers can
 // tell, and says what is missing. Errors that are no outage, such as a missing right, still reject.
 import { ErrorCode } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import { inChunks } from '../base/in-chunks.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
 import { NetworkError, TlsError } from '../env/env.ts'
@@ -69,7 +68,7 @@ export async function knownOffsets(
     const open = unanswered()
     const topics = open.map(({ topic }) => topic)
     const leaders = await Leaders.of(client, topics)
-    const asking = [...groupBy(open, (each) => leaders.idOf(each))].map(([leader, led]) =>
+    const asking = [...Map.groupBy(open, (each) => leaders.idOf(each))].map(([leader, led]) =>
       leader < 0
         ? fail(led, new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, 'there is no leader'))
         : ask(leader, led).catch((error: unknown) => fail(led, error)),

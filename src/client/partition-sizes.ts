@@ -1,5 +1,4 @@
 import type { MetadataResponse } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import { BrokerError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { type IsolationLevel, OffsetTime, offsetsAt } from './offsets.ts'
@@ -50,6 +49,6 @@ export async function leaderBytesOf(
       }
     }
   }
-  await Promise.all([...groupBy(partitions, ({ leader }) => leader)].map(ask))
+  await Promise.all([...Map.groupBy(partitions, ({ leader }) => leader)].map(ask))
   return bytes
 }

@@ -1,5 +1,4 @@
 import { ErrorCode, type ProduceResponse } from '#protocol'
-import { getOrMake } from '../base/get-or-make.ts'
 import { pushAll } from '../base/push-all.ts'
 import { NetworkError } from '../env/env.ts'
 import { endOfTurn, pause } from '../env/pause.ts'
@@ -259,7 +258,7 @@ export class Producer {
   }
 
   #queueOf(partition: TopicPartition): Queue {
-    return getOrMake(this.#queues, partitionKey(partition), () => ({
+    return this.#queues.getOrInsertComputed(partitionKey(partition), () => ({
       ...partition,
       records: [],
       batch: undefined,
@@ -318,7 +317,7 @@ export class Producer {
       if (queue.isSending || (queue.batch === undefined && queue.records.length === 0)) continue
       const leader = this.#leaderOf(queue)
       if (leader === undefined || this.#busy.has(leader)) continue
-      getOrMake(byLeader, leader, () => []).push(queue)
+      byLeader.getOrInsertComputed(leader, () => []).push(queue)
     }
     for (const [leader, queues] of byLeader) {
       this.#busy.add(leader)

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../base/get-or-make.ts'
 import { BrokerError, errorOfLeader, hasCode } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
@@ -55,11 +54,11 @@ async function deleteAtLeaders(
   const byLeader = new Map<number, Position[]>()
   for (const position of positions) {
     const { topic, partition } = position
-    const leaders = getOrMake(leadersOf, topic, () =>
+    const leaders = leadersOf.getOrInsertComputed(topic, () =>
       client.withRetries(() => Leaders.of(client, [topic])),
     )
     try {
-      getOrMake(byLeader, (await leaders).of(position), () => []).push(position)
+      byLeader.getOrInsertComputed((await leaders).of(position), () => []).push(position)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       results.set(partitionKey(position), { topic, partition, lowWatermark: -1, refusal: error })

@@ -1,5 +1,4 @@
 import { ErrorCode, type ProduceResponse } from '#protocol'
-import { getOrMake } from '../base/get-or-make.ts'
 import { BACKLOG_LIMIT } from '../base/known-phrases.ts'
 import type { RecordToBuild } from '../records/build.ts'
 import { conflictIn, isConditional } from '../records/expected-offset.ts'
@@ -35,7 +34,7 @@ export function namedRecords(
     const message = batchIndexErrorMessage ?? errorMessage ?? ''
     named.set(
       batchIndex,
-      getOrMake(made, message, () => errorOfRecord(errorCode, message)),
+      made.getOrInsertComputed(message, () => errorOfRecord(errorCode, message)),
     )
   }
   Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../base/get-or-make.ts'
 import { type BrokerError, errorIn, throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, type Position, type TopicPartition } from './topic-partition.ts'
@@ -29,7 +28,7 @@ const readers = new WeakMap<KafkaClient, KafkaClient>()
  * holds that request, and all behind it, for seconds while the state of a group has no leader.
  */
 function shareStateReader(client: KafkaClient): KafkaClient {
-  return getOrMake(readers, client, () => client.fork())
+  return readers.getOrInsertComputed(client, () => client.fork())
 }
 
 /**

@@ -1,5 +1,4 @@
 import type { controlWire } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { leaseRoutes, sendToLeader } from './lease-requests.ts'
 
@@ -28,7 +27,7 @@ export async function shareStatus(
 ): Promise<ShareStatus> {
   const routes = await leaseRoutes(client, topic)
   const topicId = Buffer.from(routes.topicId, 'base64url')
-  const byLeader = groupBy([...routes.leaders.keys()], (each) => routes.leaders.get(each) ?? -1)
+  const byLeader = Map.groupBy([...routes.leaders.keys()], (each) => routes.leaders.get(each) ?? -1)
   const asking = [...byLeader].map(([leader, partitions]) => {
     const shareStatus = { groupId, topicId, partitions, terms: terms ?? null }
     return sendToLeader(client, routes, leader, { shareStatus })

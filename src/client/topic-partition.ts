@@ -1,5 +1,3 @@
-import { groupBy } from '../base/group-by.ts'
-
 export interface TopicPartition {
   readonly topic: string
   readonly partition: number
@@ -24,7 +22,7 @@ export function inOrder<Each extends TopicPartition>(partitions: readonly Each[]
 export function byTopic<Each extends TopicPartition>(
   partitions: readonly Each[],
 ): [topic: string, partitions: Each[]][] {
-  return [...groupBy(partitions, ({ topic }) => topic)]
+  return [...Map.groupBy(partitions, ({ topic }) => topic)]
 }
 
 export function numbersOf(partitions: readonly TopicPartition[]): number[] {

@@ -1,4 +1,3 @@
-import { getOrMake } from '../base/get-or-make.ts'
 import type { Logger, Timer } from '../env/env.ts'
 import { pause } from '../env/pause.ts'
 import { fetchFrom } from './fetcher.ts'
@@ -57,7 +56,7 @@ export class TopicWatch {
   add(partition: number, offset: number, wake: () => void): void {
     if (!this.#partitions.has(partition)) this.#restartAfter(GATHER_MS)
     const unwatched = (): Watched => ({ offset, listeners: new Set() })
-    getOrMake(this.#partitions, partition, unwatched).listeners.add(wake)
+    this.#partitions.getOrInsertComputed(partition, unwatched).listeners.add(wake)
     if (!this.#isChecking) void this.#checkForChanges()
   }
 

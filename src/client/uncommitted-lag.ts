@@ -1,5 +1,3 @@
-import { getOrMake } from '../base/get-or-make.ts'
-import { groupBy } from '../base/group-by.ts'
 import { inChunks } from '../base/in-chunks.ts'
 import { ifAvailable } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -43,8 +41,9 @@ export async function withUncommittedLag<Partition extends Uncommitted>(
 async function offsetsOf(client: KafkaClient, questions: readonly OffsetQuestion[]) {
   const distinct = new Map(questions.map((each) => [keyOf(each, each.time), each]))
   const rounds = new Map<number, OffsetQuestion[]>()
-  for (const own of groupBy([...distinct.values()], partitionKey).values()) {
-    for (const [round, question] of own.entries()) getOrMake(rounds, round, () => []).push(question)
+  for (const own of Map.groupBy([...distinct.values()], partitionKey).values()) {
+    for (const [round, question] of own.entries())
+      rounds.getOrInsertComputed(round, () => []).push(question)
   }
   const offsets = new Map<string, number>()
   for (const round of rounds.values()) {

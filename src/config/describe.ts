@@ -1,4 +1,3 @@
-import { getOrMake } from '../base/get-or-make.ts'
 import { withoutPasswords } from '../base/secrets.ts'
 import {
   type BrokerConfig,
@@ -187,7 +186,7 @@ function inheritedEntries(
   rows: ReadonlyMap<string, OverridingRow>,
   effective: Readonly<Record<string, Value>>,
 ): Inherited {
-  const byRows = getOrMake(inheritedByState, config.state, () => new Map())
+  const byRows = inheritedByState.getOrInsertComputed(config.state, () => new Map())
   const known = byRows.get(rows)
   if (known !== undefined) return known
   const all = [...rows]

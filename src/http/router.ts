@@ -1,4 +1,3 @@
-import { groupBy } from '../base/group-by.ts'
 import { HttpError } from './http-error.ts'
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
@@ -37,7 +36,7 @@ export class Router<Handler> {
     }))
     const hasRest = ({ segments }: Entry<Handler>) => segments.at(-1)?.startsWith('*')
     this.#withRest = entries.filter(hasRest)
-    this.#entries = groupBy(
+    this.#entries = Map.groupBy(
       entries.filter((entry) => !hasRest(entry)),
       ({ segments }) => segments.length,
     )

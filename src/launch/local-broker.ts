@@ -1,4 +1,3 @@
-import { getOrMake } from '../base/get-or-make.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { AclImage } from '../broker/metadata/image.ts'
 import type { Clock, Listener, Random, Socket, TlsServerSettings } from '../env/env.ts'
@@ -57,7 +56,10 @@ export function brokerInProcess(broker: () => Broker, clock: Clock, random: Rand
   const login = new HttpLogin(clock, random)
   const accessKeys = new Map<string, AccessKeys>()
   const keysOf = (listener: string) =>
-    getOrMake(accessKeys, listener, () => new AccessKeys(clock, () => broker().saslOf(listener)))
+    accessKeys.getOrInsertComputed(
+      listener,
+      () => new AccessKeys(clock, () => broker().saslOf(listener)),
+    )
   return {
     host: () => broker().listeners[0]?.host ?? '127.0.0.1',
     connect: () => broker().connect(),

@@ -1,4 +1,3 @@
-import { groupBy } from '../base/group-by.ts'
 import type { ApiTable } from '../broker/api/api-row.ts'
 import { apis } from '../broker/api/table.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -119,7 +118,7 @@ export class MetricsPort {
 
 /** Joins the families of one name, since the text format allows each name only once. */
 function merged(families: readonly Family[]): Family[] {
-  return [...groupBy(families, ({ name }) => name).values()].map((parts) => ({
+  return [...Map.groupBy(families, ({ name }) => name).values()].map((parts) => ({
     ...parts[0]!,
     samples: parts.flatMap(({ samples }) => [...samples]),
   }))

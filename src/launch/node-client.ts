@@ -1,5 +1,4 @@
 import { errorText } from '../base/error-text.ts'
-import { getOrMake } from '../base/get-or-make.ts'
 import { once } from '../base/once.ts'
 import { version } from '../base/version.ts'
 import {
@@ -81,7 +80,7 @@ function keyringFor({ random, logger }: LocalNode['env'], config: BrokerConfig):
   const warn: Logger['warn'] = (...line) => logger[storesNothing ? 'debug' : 'warn'](...line)
   const error: Logger['error'] = (...line) => logger.error(...line)
   const make = () => new Keyring(secretKeysOf(config, readConfigFile), random, { warn, error })
-  return getOrMake(keyrings, config, make)
+  return keyrings.getOrInsertComputed(config, make)
 }
 
 function dialAsNode(

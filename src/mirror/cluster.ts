@@ -1,5 +1,4 @@
 import { ErrorCode, type MirrorChange, type MirrorProblem } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import type {
   ClusterImage,
   MirroredTopicImage,
@@ -60,7 +59,7 @@ export class Cluster {
     const { topicsById } = this.image
     if (this.#grouped?.of !== topicsById) {
       const all = [...topicsById.values()].filter(isMirrored)
-      this.#grouped = { of: topicsById, topics: groupBy(all, (one) => one.mirrored.mirrorName) }
+      this.#grouped = { of: topicsById, topics: Map.groupBy(all, (one) => one.mirrored.mirrorName) }
     }
     return this.#grouped.topics.get(name) ?? []
   }

@@ -5,7 +5,6 @@ import type {
   MirrorProblem,
   MirrorStatus,
 } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
 import type { Notice } from '../services/notices/notice.ts'
 import type { Cluster, MirroredTopic } from './cluster.ts'
@@ -22,7 +21,7 @@ export function describeMirror(
 ): MirrorDescription & { readonly notices: readonly Notice[] } {
   const { name, sourceClusterId, patterns, excludedPatterns, isStopped } = mirror
   const copies = statuses.flatMap((status) => status.copies)
-  const byTopic = groupBy(copies, ({ topic }) => topic)
+  const byTopic = Map.groupBy(copies, ({ topic }) => topic)
   const mirrored = cluster.topicsOf(name)
   const running = mirrored.map((topic) => describeTopic(topic, byTopic.get(topic.name) ?? []))
   const sync = statuses.find((status) => status.sync !== null)?.sync ?? NEVER_SYNCED

@@ -1,5 +1,4 @@
 import { ErrorCode, type FetchRequestDraft, type FetchResponse } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import { keyOfPartition } from '../base/partition-key.ts'
 import { throwIfError } from '../client/broker-error.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
@@ -148,7 +147,7 @@ function byTopic<Partition>(
   copies: readonly TrackedCopy[],
   partitionOf: (tracked: TrackedCopy) => Partition,
 ) {
-  return [...groupBy(copies, ({ topic }) => topic)].map(([topic, own]) => ({
+  return [...Map.groupBy(copies, ({ topic }) => topic)].map(([topic, own]) => ({
     topic,
     topicId: own[0]!.sourceTopicId,
     partitions: own.map(partitionOf),

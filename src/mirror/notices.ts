@@ -1,5 +1,4 @@
 import type { MirrorDescription, MirrorProblem } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import { countWithNoun } from '../base/plural.ts'
 import { accepting, KEEP_LONGER } from '../services/notices/choices.ts'
 import { type Notice, noticeOf } from '../services/notices/notice.ts'
@@ -14,7 +13,7 @@ export function mirrorNotices(mirror: MirrorDescription): Notice[] {
   const failed = new Set(topics.filter(({ state }) => state === 'failed').map(({ topic }) => topic))
   const isFinal = ({ topic, message }: MirrorProblem) =>
     topic !== null && (failed.has(topic) || message === GONE_FROM_SOURCE)
-  const notices = [...groupBy(problems, ({ message }) => message)].map(([message, own]) => {
+  const notices = [...Map.groupBy(problems, ({ message }) => message)].map(([message, own]) => {
     const names = own.flatMap(({ topic }) => topic ?? [])
     const subject = someOf(names) || name
     const text = names.length === 0 ? message : `${subject}: ${message}`

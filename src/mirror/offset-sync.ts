@@ -1,5 +1,4 @@
 import { ErrorCode, type MirrorProblem } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import { inChunks } from '../base/in-chunks.ts'
 import { BrokerError, hasCode } from '../client/broker-error.ts'
 import {
@@ -244,7 +243,7 @@ class Failures {
   }
 
   get problems(): MirrorProblem[] {
-    return [...groupBy(this.#failed, ({ reason }) => reason)].map(([reason, failed]) => {
+    return [...Map.groupBy(this.#failed, ({ reason }) => reason)].map(([reason, failed]) => {
       const groupIds = someOf(failed.map(({ groupId }) => groupId).sort())
       return {
         topic: null,

@@ -1,5 +1,4 @@
 import type { ProducerPace } from '#protocol'
-import { getOrMake } from '../base/get-or-make.ts'
 import { fetchedBatches } from '../client/fetched-batches.ts'
 import { Fetcher, type Take } from '../client/fetcher.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
@@ -42,7 +41,7 @@ export async function slowestPace(
   const paces = new Map<string, { topic: string; pauseMs: number; lastMs: number }>()
   for (const { topic, producerId, atMs } of recent.sort((one, other) => one.atMs - other.atMs)) {
     for (const writer of [topic, producerId < 0 ? `${topic} without id` : `id ${producerId}`]) {
-      const pace = getOrMake(paces, writer, () => ({ topic, pauseMs: 0, lastMs: atMs }))
+      const pace = paces.getOrInsertComputed(writer, () => ({ topic, pauseMs: 0, lastMs: atMs }))
       Object.assign(pace, { pauseMs: Math.max(pace.pauseMs, atMs - pace.lastMs), lastMs: atMs })
     }
   }

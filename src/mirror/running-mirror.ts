@@ -1,6 +1,4 @@
 import type { MirrorStatus, SyncStatus } from '#protocol'
-import { getOrMake } from '../base/get-or-make.ts'
-import { groupBy } from '../base/group-by.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { Cluster } from './cluster.ts'
@@ -66,7 +64,7 @@ export class RunningMirror {
   /** Follows the metadata. Also call it periodically, since logs open in the background. */
   update(): void {
     const { host, coordinatorId, image } = this.#cluster
-    const byState = groupBy(this.#led(), ({ topic }) => topic.mirrored.state)
+    const byState = Map.groupBy(this.#led(), ({ topic }) => topic.mirrored.state)
     const unconfirmed = (state: 'checking' | 'stopping') =>
       (byState.get(state) ?? []).filter(
         ({ topic, partition }) => !topic.mirrored.confirmedPartitions.includes(partition),
@@ -112,7 +110,7 @@ export class RunningMirror {
       ...copies.flatMap(({ topic, problem }) => (problem ? { topic, message: problem } : [])),
     ]
     const { logger } = this.#cluster
-    const byReason = groupBy(problems, ({ message }) => message)
+    const byReason = Map.groupBy(problems, ({ message }) => message)
     for (const [reason, own] of byReason) {
       if (this.#loggedProblems.has(reason)) continue
       const topics = someOf([...new Set(own.flatMap(({ topic }) => topic ?? []))]) || undefined
@@ -130,5 +128,5 @@ const definitions = new WeakMap<MirrorImage, string>()
 /** Returns a text that changes with each field of the mirror except `stoppedTopics`. */
 export function definitionOf(mirror: MirrorImage): string {
   const { properties, stoppedTopics: _, ...rest } = mirror
-  return getOrMake(definitions, mirror, () => JSON.stringify([rest, [...properties]]))
+  return definitions.getOrInsertComputed(mirror, () => JSON.stringify([rest, [...properties]]))
 }

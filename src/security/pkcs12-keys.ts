@@ -34,7 +34,7 @@ export async function pkcs12Key(
   const input = Buffer.concat([inBlocks(salt), inBlocks(secret)])
   let key = Buffer.alloc(0)
   do {
-    let part: Buffer = Buffer.concat([Buffer.alloc(blockBytes, purpose), input])
+    let part = Buffer.concat([Buffer.alloc(blockBytes, purpose), input])
     for (let done = 1; done <= iterations; done++) {
       part = hash(digest, part, 'buffer')
       // This digest only yields to other work. No clock is at hand where stores are read.

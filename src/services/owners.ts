@@ -1,5 +1,4 @@
 /** Decides whose rights apply to stored work, such as a query, that outlasts its user's request. */
-import { getOrMake } from '../base/get-or-make.ts'
 import type { Logger } from '../env/env.ts'
 import { HttpError } from '../http/http-error.ts'
 import { ANYBODY, type EndUser } from '../http/listener-security.ts'
@@ -117,7 +116,7 @@ export function ownerRightsIn<User extends Named>(
 ): (work: Ownership<User>) => OwnerRights {
   const users = new WeakMap<User, EndUser>()
   const userOf = (user: User) =>
-    getOrMake(users, user, () => context.userOf(user.principal, addressOf(user)))
+    users.getOrInsertComputed(user, () => context.userOf(user.principal, addressOf(user)))
   return ({ owner, editors = [] }) =>
     new OwnerRights(owner ? userOf(owner) : ANYBODY, editors.map(userOf))
 }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../src/base/group-by.ts'
 import { baseOffsetOf, HEADER_BYTES, sizeOf } from '../../src/records/batch.ts'
 import { FILE_FAULTS, type FileFault } from '../file-faults.ts'
 import type { SimBroker } from './broker.ts'
@@ -46,7 +45,7 @@ export class FileDamage {
     const files = all.filter((file) => !UNUSED.test(file) && !isOnlyClaim(file))
     // Segments count twice.
     const kinds = [
-      ...groupBy(files, kindOf).values(),
+      ...Map.groupBy(files, kindOf).values(),
       files.filter((file) => file.endsWith('.log')),
     ]
     const file = random.pick(random.pick(kinds))
@@ -138,7 +137,7 @@ export class ObjectDamage {
   /** Damages one object, and returns which and how. Each kind of object has the same chance. */
   strikeAny(): string {
     const [bucket, random] = [this.#bucket, this.#random]
-    const kinds = [...groupBy(this.#keys(), kindOf).values()]
+    const kinds = [...Map.groupBy(this.#keys(), kindOf).values()]
     if (kinds.length === 0) return 'no object yet'
     const key = random.pick(random.pick(kinds))
     const fault = random.pick(FAULTS)

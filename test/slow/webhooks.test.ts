@@ -5,7 +5,6 @@ import { gzipSync } from 'node:zlib'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { randomUuid } from '#protocol'
-import { groupBy } from '../../src/base/group-by.ts'
 import { Leaders } from '../../src/client/leaders.ts'
 import { deleteRecords } from '../../src/client/records-deletion.ts'
 import { createTopic, deleteTopics } from '../../src/client/topics.ts'
@@ -144,7 +143,7 @@ describe('webhooks in a cluster of three processes', () => {
     const count = await stopWriting()
 
     await soon(() => new Set(numbers).size).toBe(count)
-    for (const ofKey of groupBy(new Set(numbers), (number) => number % KEYS).values()) {
+    for (const ofKey of Map.groupBy(new Set(numbers), (number) => number % KEYS).values()) {
       expect(ofKey).toEqual(ofKey.toSorted((left, right) => left - right))
     }
     await soon(() => attempts.at(-1)).toBeGreaterThan(Math.max(...before.attempts))

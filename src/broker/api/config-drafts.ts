@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { ConfigEntry } from '../../config/describe.ts'
 
 /**
@@ -15,8 +14,8 @@ export class ConfigDrafts<Draft> {
   }
 
   of(entries: readonly ConfigEntry[]): readonly Draft[] {
-    return getOrMake(this.#lists, entries, () =>
-      entries.map((entry) => getOrMake(this.#drafts, entry, () => this.#draftOf(entry))),
+    return this.#lists.getOrInsertComputed(entries, () =>
+      entries.map((entry) => this.#drafts.getOrInsertComputed(entry, () => this.#draftOf(entry))),
     )
   }
 }

@@ -1,5 +1,4 @@
 import { KafkaError } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Caller, RequestContext } from './request-context.ts'
 
 /** The members that joined over each connection, with a function that cancels their removal. */
@@ -17,7 +16,7 @@ export function leaveOnDisconnect(
 ): void {
   const { caller, broker } = context
   if (!broker.config.get('ottla.group.leave.on.disconnect')) return
-  const members = getOrMake(watched, caller, () => new Map())
+  const members = watched.getOrInsertComputed(caller, () => new Map())
   // A rebalance must not register the member twice.
   if (members.has(memberId)) return
   const forget = caller.onClose(() => {

@@ -1,6 +1,5 @@
 // Remembers what `ottla.like` has refused, for the report after a failed run.
 import { escapeControls } from '../../base/escape-controls.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Release } from '../../config/like/releases.ts'
 import { CAUSES, type Cause } from './refusal-causes.ts'
 
@@ -18,7 +17,7 @@ export class LikeRefusals {
   }
 
   note(cause: Cause, clientId: string | null, what: string): void {
-    const lines = getOrMake(this.#lines, cause, () => new Set())
+    const lines = this.#lines.getOrInsertComputed(cause, () => new Set())
     // The line beyond the limit tells the report that there are more.
     if (lines.size > MAX_LISTED) return
     lines.add(escapeControls(`client ${cut(clientId || 'without an id')}: ${what}`))

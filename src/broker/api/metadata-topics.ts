@@ -1,7 +1,6 @@
 // The topics of Metadata responses. Clients ask again and again, and all at once when a node fails,
 // so each topic is described and encoded once for each change.
 import { ErrorCode, keepEncodings, type MetadataResponseDraft } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { isListedAsInternal } from '../../config/internal-topics.ts'
 import type { ClusterImage, TopicImage } from '../metadata/image.ts'
 import { OPERATIONS_NOT_REQUESTED } from './authorized-operations.ts'
@@ -26,10 +25,13 @@ function knowsListenerErrors({ apiVersion }: RequestContext): boolean {
 
 /** Returns a function that describes a topic of the current image to the caller. */
 export function topicDescriber(context: RequestContext, operations: number) {
-  const byView = getOrMake(drafts, context.broker.metadata.current.brokers, () => new Map())
-  const known = getOrMake(byView, viewOf(context), () => new WeakMap())
+  const byView = drafts.getOrInsertComputed(
+    context.broker.metadata.current.brokers,
+    () => new Map(),
+  )
+  const known = byView.getOrInsertComputed(viewOf(context), () => new WeakMap())
   return (topic: TopicImage): TopicDraft => {
-    const draft = getOrMake(known, topic, () => keepEncodings(topicDraft(context, topic)))
+    const draft = known.getOrInsertComputed(topic, () => keepEncodings(topicDraft(context, topic)))
     return withOperations(draft, operations)
   }
 }
@@ -54,8 +56,8 @@ function topicDraft(context: RequestContext, topic: TopicImage): TopicDraft {
 /** Returns the topic with these authorized operations (KIP-430). */
 export function withOperations(topic: TopicDraft, operations: number): TopicDraft {
   if (topic.topicAuthorizedOperations === operations) return topic
-  const known = getOrMake(copies, topic, () => new Map())
-  return getOrMake(known, operations, () =>
+  const known = copies.getOrInsertComputed(topic, () => new Map())
+  return known.getOrInsertComputed(operations, () =>
     keepEncodings({ ...topic, topicAuthorizedOperations: operations }),
   )
 }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { ClusterImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import { departsFor } from './departs-for.ts'
 import { isLibrdkafka } from './librdkafka.ts'
@@ -27,7 +26,7 @@ export function presumesLeaders(context: RequestContext): boolean {
 export function withPresumedLeaders(context: RequestContext): RequestContext {
   const { broker } = context
   const { current } = broker.metadata
-  const guess = getOrMake(guesses, current, () => without(broker.brokerId, current))
+  const guess = guesses.getOrInsertComputed(current, () => without(broker.brokerId, current))
   const metadata = { current: guess, subscribe: () => undefined, sawDeletion: () => false }
   return { ...context, broker: { ...broker, metadata } }
 }

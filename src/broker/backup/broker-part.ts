@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type BrokerKey, brokerKeyRows } from '../../config/keys.ts'
 import { formatValue } from '../../config/value.ts'
@@ -43,7 +42,8 @@ export function brokerPart(
       const ends: Ends = new Map()
       for (const partition of [...replicas.partitions()]) {
         const { topicId, index, highWatermark } = partition
-        if (knowsEnd(partition)) getOrMake(ends, topicId, () => []).push([index, highWatermark])
+        if (knowsEnd(partition))
+          ends.getOrInsertComputed(topicId, () => []).push([index, highWatermark])
         if (budget.isOver()) await budget.pause()
       }
       const epoch = metadata.current.brokers.get(brokerId)?.brokerEpoch ?? 0

@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError, type MetadataRecord, Phrase, phrased } from '#protocol'
-import { groupBy } from '../../base/group-by.ts'
 import { printPrincipal, user } from '../../security/principal.ts'
 import {
   credentialFrom,
@@ -43,8 +42,8 @@ export function decideAlterScramCredentials(
   requireFewChanges(deletions.length + upsertions.length, 'credentials')
   const records: MetadataRecord[] = []
   const response = new Map<string, Outcome<undefined>>()
-  const deletionsOf = groupBy(deletions, ({ name }) => name)
-  const upsertionsOf = groupBy(upsertions, ({ name }) => name)
+  const deletionsOf = Map.groupBy(deletions, ({ name }) => name)
+  const upsertionsOf = Map.groupBy(upsertions, ({ name }) => name)
   const deleted = new Set<string>()
   for (const name of new Set([...deletionsOf.keys(), ...upsertionsOf.keys()])) {
     const outcome = outcomeOf(() =>

@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 
 /** The topic names by their lower-case form, built only where a file system ignores case. */
@@ -8,7 +7,7 @@ const namesByLowerCase = new WeakMap<object, ReadonlyMap<string, string>>()
 /** Returns the topic whose name equals `name` if case is ignored. */
 export function topicInAnyCase({ topicsByName }: MetadataImage, name: string): string | undefined {
   const index = () => new Map([...topicsByName.keys()].map((each) => [each.toLowerCase(), each]))
-  return getOrMake(namesByLowerCase, topicsByName, index).get(name.toLowerCase())
+  return namesByLowerCase.getOrInsertComputed(topicsByName, index).get(name.toLowerCase())
 }
 
 export function caseClashWith(other: string): KafkaError {

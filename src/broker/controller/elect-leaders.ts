@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { PartitionImage, TopicImage } from '../metadata/image.ts'
@@ -140,7 +139,7 @@ export function decideBalancing(image: MetadataImage, config: BrokerConfig): Dec
     for (const [index, { replicas, leaderId, inSyncReplicas }] of topic.partitions.entries()) {
       const [first] = replicas
       if (first === undefined) continue
-      const share = getOrMake(shares, first, () => ({ preferred: 0, elsewhere: [] }))
+      const share = shares.getOrInsertComputed(first, () => ({ preferred: 0, elsewhere: [] }))
       share.preferred++
       if (leaderId === first || !inSyncReplicas.includes(first)) continue
       share.elsewhere.push([topic, index])

@@ -7,7 +7,6 @@ import {
   type MirrorProblem,
   randomUuid,
 } from '#protocol'
-import { groupBy } from '../../base/group-by.ts'
 import type { MirrorImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { decideCreateAcls } from './acls.ts'
@@ -64,7 +63,7 @@ function recordsOf(
         return topic?.mirrored.state === 'copying' ? raisedAbove(topic, partition, sourceEpoch) : []
       })
     case 'miss':
-      return [...groupBy(change.partitions, ({ topicId }) => topicId)].flatMap(([id, own]) => {
+      return [...Map.groupBy(change.partitions, ({ topicId }) => topicId)].flatMap(([id, own]) => {
         const topic = copied(id)
         return topic?.mirrored.state === 'copying' ? miss(topic, own) : []
       })
@@ -76,7 +75,7 @@ function recordsOf(
           return mirroredTopicRecord(topic, { gaps })
         })
     case 'confirm':
-      return [...groupBy(change.partitions, ({ topicId }) => topicId)].flatMap(([id, own]) => {
+      return [...Map.groupBy(change.partitions, ({ topicId }) => topicId)].flatMap(([id, own]) => {
         const topic = copied(id)
         return topic?.mirrored.state === change.state ? confirm(topic, own) : []
       })

@@ -1,6 +1,4 @@
 import { ErrorCode, KafkaError, Phrase, phrased } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { lacksRack } from '../../base/racks.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { BrokerImage, ClusterImage } from '../metadata/image.ts'
@@ -104,7 +102,7 @@ const absent = new WeakMap<MetadataImage, readonly number[]>()
  * replicas is not, if partitions do without its rack: it was drained when it could not be cordoned.
  */
 function inAbsentRacks(image: MetadataImage): readonly number[] {
-  return getOrMake(absent, image, () => {
+  return absent.getOrInsertComputed(image, () => {
     const { living, others } = candidatesIn(image)
     const present = new Set(living.map((brokerId) => rackOf(image, brokerId)))
     return others.filter((brokerId) => {
@@ -192,7 +190,7 @@ function candidatesIn(image: MetadataImage): Candidates {
  */
 function rackByRack(image: MetadataImage, brokerIds: readonly number[]): number[] {
   const ascending = [...brokerIds].sort((left, right) => left - right)
-  const lists = [...groupBy(ascending, (brokerId) => rackOf(image, brokerId)).values()]
+  const lists = [...Map.groupBy(ascending, (brokerId) => rackOf(image, brokerId)).values()]
   const longest = Math.max(0, ...lists.map(({ length }) => length))
   return Array.from({ length: longest }, (_, place) =>
     lists.flatMap((list) => list.slice(place, place + 1)),

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { TopicImage } from '../metadata/image.ts'
 import type { AssignorMember, Targets } from './assignor.ts'
 import type { AssignorName } from './consumer/assignors.ts'
@@ -100,7 +99,7 @@ export class GroupDraft {
     const { member: changed, predecessor } = this.#change
     const kinds = new Map<Subscription, Reading>()
     const members = this.#members.map(({ memberId, facts, subscription }): AssignorMember => {
-      const reading = getOrMake(kinds, subscription, () => this.#read(subscription))
+      const reading = kinds.getOrInsertComputed(subscription, () => this.#read(subscription))
       const isSuccessor = memberId === changed?.memberId && predecessor !== undefined
       const assigned = this.#group.target(isSuccessor ? predecessor : memberId)
       return { memberId, instanceId: facts.instanceId, topicIds: reading.topicIds, assigned }
@@ -123,7 +122,7 @@ export class GroupDraft {
     const reading = { names, topicIds, partitionCounts, metadataHash: undefined }
     // A subscription with a pattern is not cached: its matching topics can change independently.
     if (subscription.regex !== '') return reading
-    getOrMake(readings, this.#topics, () => new WeakMap()).set(subscription, reading)
+    readings.getOrInsertComputed(this.#topics, () => new WeakMap()).set(subscription, reading)
     return reading
   }
 }

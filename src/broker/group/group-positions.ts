@@ -6,7 +6,6 @@ import {
   KafkaError,
   requireAccepted,
 } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { OFFSETS_TOPIC } from '../../config/internal-topics.ts'
 import { type Clock, NetworkError } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
@@ -56,7 +55,7 @@ export class GroupPositions {
     partition: number,
   ): Promise<{ offset: number; hasMembers: boolean } | undefined> {
     const key = `${topicId} ${groupId}`
-    const { partitions, answer } = getOrMake(this.#questions, key, () => {
+    const { partitions, answer } = this.#questions.getOrInsertComputed(key, () => {
       const gathered: number[] = []
       const asked = endOfTurn(this.#options.clock).then(() => {
         this.#questions.delete(key)

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { AssignorMember } from './assignor.ts'
 
 /**
@@ -17,7 +16,7 @@ export function subscribersByTopic<M extends Pick<AssignorMember, 'topicIds'>>(
   const subscribers = new Map<string, M[]>()
   for (const member of members) {
     for (const topicId of member.topicIds) {
-      getOrMake(subscribers, topicId, () => []).push(member)
+      subscribers.getOrInsertComputed(topicId, () => []).push(member)
     }
   }
   return subscribers

@@ -8,7 +8,6 @@ import type {
   TopicRecord,
 } from '#protocol'
 import { assert } from '../../base/assert.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
 import {
   type AclImage,
@@ -437,8 +436,7 @@ class ChangingConfigs {
 
   /** Sets a key, or removes it if `value` is null. */
   change(resourceName: string, key: string, value: string | null): void {
-    const configs = getOrMake(
-      this.#changing,
+    const configs = this.#changing.getOrInsertComputed(
       resourceName,
       () => new Map(this.#all.get(resourceName)),
     )

@@ -1,5 +1,4 @@
 import type { CopyStatus } from '#protocol'
-import { groupBy } from '../../base/group-by.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import { type Family, gauge } from './exposition.ts'
 
@@ -15,7 +14,7 @@ export function mirrorFamilies({ mirrors, metadata }: BrokerContext): readonly F
       }),
     )
   const missed = statuses.flatMap(([mirror, { copies }]) =>
-    [...groupBy(copies, ({ topic }) => topic)].flatMap(([topic, own]) => {
+    [...Map.groupBy(copies, ({ topic }) => topic)].flatMap(([topic, own]) => {
       const led = new Set(own.map(({ partition }) => partition))
       return (metadata.current.topicsByName.get(topic)?.mirrored?.gaps ?? [])
         .filter(({ partition }) => led.has(partition))

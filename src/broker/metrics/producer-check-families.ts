@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { validatesSchemas } from '../../config/schema-validation.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import type { BacklogReport } from '../replica/produce/back-pressure.ts'
@@ -31,7 +30,10 @@ export async function producerCheckFamilies({ replicas }: BrokerContext): Promis
   for (const partition of replicas.partitions()) {
     const own = checks.schemas.refusals.get(partition)
     if (own === undefined && !validatesSchemas(partition.config)) continue
-    const sum = getOrMake(refusals, partition.topic, () => ({ invalid: 0, unavailable: 0 }))
+    const sum = refusals.getOrInsertComputed(partition.topic, () => ({
+      invalid: 0,
+      unavailable: 0,
+    }))
     sum.invalid += own?.invalid ?? 0
     sum.unavailable += own?.unavailable ?? 0
   }

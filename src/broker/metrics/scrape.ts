@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import type { LimitUse } from '../../config/limit-use.ts'
 import type { ProcessFigures } from '../../env/process-figures.ts'
 import type { CertificateEnd } from '../../security/certificate-ends.ts'
@@ -147,7 +146,7 @@ function processFamilies(figures: ProcessFigures): readonly Family[] {
 
 /** Metrics that clients push to this broker (KIP-714). */
 export function clientFamilies({ telemetry }: BrokerContext): readonly Family[] {
-  return [...groupBy(telemetry.series(), ({ name }) => name)].map(([name, series]) => ({
+  return [...Map.groupBy(telemetry.series(), ({ name }) => name)].map(([name, series]) => ({
     name,
     type: series[0]?.isCounter ? 'counter' : 'gauge',
     help: 'Pushed by clients.',

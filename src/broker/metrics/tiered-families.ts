@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import type { ClusterBackup } from '../backup/cluster-backup.ts'
 import type { RemoteReader } from '../tiered/reading/remote-reader.ts'
@@ -99,7 +98,7 @@ export function remoteReadFamilies({ replicas: { remoteLogs } }: BrokerContext):
   const { reads } = remoteLogs
   const readers = new Map<string, RemoteReader[]>()
   for (const { remote } of remoteLogs.tasks()) {
-    getOrMake(readers, remote.partition.topic, () => []).push(remote.reader)
+    readers.getOrInsertComputed(remote.partition.topic, () => []).push(remote.reader)
   }
   const ofTopics = (name: string, help: string, value: (reader: RemoteReader) => number) =>
     counter(

@@ -1,5 +1,4 @@
 import type { MirrorStatus, OttlaMirrorRequest, OttlaMirrorResponse } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Env, Socket } from '../../env/env.ts'
 import type { LogManager } from '../log/log-manager.ts'
@@ -114,6 +113,6 @@ export class Mirrors {
     const isFull = () => logs.directoryOf(partition.log)?.refusesProducers ?? false
     const whenDisksKeepUp = () => replicas.whenDisksKeepUp()
     const world = { clock, now: () => env.clock.now(), isFull, whenDisksKeepUp }
-    return getOrMake(this.#copies, partition, () => new Copy(partition, world))
+    return this.#copies.getOrInsertComputed(partition, () => new Copy(partition, world))
   }
 }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { MovingPeer } from './moving-peer.ts'
 import type { Peer } from './peer.ts'
 
@@ -13,6 +12,6 @@ export class BrokerPeers {
 
   /** Returns the connection to a broker. Throws `NetworkError` while its address is unknown. */
   to(brokerId: number): Peer {
-    return getOrMake(this.#known, brokerId, () => this.#connect(brokerId)).current
+    return this.#known.getOrInsertComputed(brokerId, () => this.#connect(brokerId)).current
   }
 }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock } from '../../env/env.ts'
 import type { ClientQuotaImage } from '../metadata/image.ts'
@@ -78,7 +77,7 @@ export class ClientQuotas {
     if (known !== undefined) return known
     if (this.#lookupCount++ >= MAX_LOOKUPS) this.#forgetLookups()
     const limits = this.#lookUp(user, clientId)
-    getOrMake(this.#lookups, user, () => new Map()).set(clientId, limits)
+    this.#lookups.getOrInsertComputed(user, () => new Map()).set(clientId, limits)
     return limits
   }
 
@@ -131,8 +130,8 @@ class LimitIndex {
       const clientId = entity.find(({ type }) => type === 'client-id')?.name
       if (user === undefined && clientId === undefined) continue
       for (const [key, limit] of limits) {
-        const byUser = getOrMake(this.#limits, key, () => new Map())
-        getOrMake(byUser, user, () => new Map()).set(clientId, limit)
+        const byUser = this.#limits.getOrInsertComputed(key, () => new Map())
+        byUser.getOrInsertComputed(user, () => new Map()).set(clientId, limit)
       }
     }
   }

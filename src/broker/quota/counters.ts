@@ -1,5 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
-
 interface Counter {
   /** Reports whether the counter is back in its initial state, and can be forgotten. */
   isIdle(nowMs: number): boolean
@@ -40,7 +38,7 @@ export class Counters<Kind extends Counter> {
   of(key: string, user: string | null, clientId: string | null): Kind {
     const counters = clientId === null ? this.#byUser : this.#byClient
     const name = JSON.stringify([key, user, clientId?.slice(0, MAX_KEY_LENGTH)])
-    return getOrMake(counters, name, this.#make)
+    return counters.getOrInsertComputed(name, this.#make)
   }
 
   forgetIdle(nowMs: number): void {

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { folderName } from '../log/segments/file-names.ts'
 
@@ -43,7 +42,7 @@ export class PartitionEvents {
     message: string,
   ): void {
     if (this.#isStopped || !this.#logger.isLevelEnabled(level)) return
-    const summary = getOrMake(this.#summaries, message + JSON.stringify(fields), () => {
+    const summary = this.#summaries.getOrInsertComputed(message + JSON.stringify(fields), () => {
       return { level, message, fields, names: new Set<string>(), intervals: 0, hasGrown: true }
     })
     summary.names.add(folderName(topic, index))

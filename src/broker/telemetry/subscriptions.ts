@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { prepareLinearPatterns } from '../../base/linear-pattern.ts'
 import {
   type ClientMetricsConfig,
@@ -48,7 +47,7 @@ export class Subscriptions {
 
   #current(): readonly ClientMetricsConfig[] {
     return [...this.#metadata.current.clientMetricsConfigs.values()].map((configs) =>
-      getOrMake(this.#parsed, configs, () => clientMetricsConfig(configs)),
+      this.#parsed.getOrInsertComputed(configs, () => clientMetricsConfig(configs)),
     )
   }
 }

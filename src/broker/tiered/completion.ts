@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import { inChunks } from '../../base/in-chunks.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
@@ -69,7 +68,7 @@ export async function completeBucket(options: CompletionOptions): Promise<void> 
     const tookMs = Math.round(clock.monotonicMs() - startMs)
     logger.info({ ...first, tookMs }, 'the bucket has all records of the tiered partitions')
   }
-  for (const [reason, some] of groupBy(left, (task) => reasonOf(task, isLate))) {
+  for (const [reason, some] of Map.groupBy(left, (task) => reasonOf(task, isLate))) {
     for (const named of inChunks(some, NAMES_PER_LINE)) {
       logger.warn(
         { reason, ...figures(named), offsets: named.map(describe) },

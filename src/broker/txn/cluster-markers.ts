@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { groupBy } from '../../base/group-by.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { MarkedPartition, MarkerDestination, MarkersToWrite } from './markers.ts'
 import type { OtherBrokers } from './other-brokers.ts'
@@ -21,7 +20,7 @@ export class ClusterMarkers implements MarkerDestination {
   }
 
   async write(markers: MarkersToWrite): Promise<readonly ErrorCode[]> {
-    const byLeader = groupBy(markers.partitions, (partition) => this.#leaderOf(partition))
+    const byLeader = Map.groupBy(markers.partitions, (partition) => this.#leaderOf(partition))
     const codes = new Map<MarkedPartition, ErrorCode>()
     const parts = [...byLeader].map(async ([leaderId, partitions]) => {
       const responses = await this.#writeTo(leaderId, { ...markers, partitions })

@@ -5,7 +5,6 @@ import {
   errorCodeOf,
   requireAccepted,
 } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { JoinRequest } from './add-partitions.ts'
 import { endToWire, joinToWire } from './control-messages.ts'
 import { MESSAGE_TIMEOUT_MS } from './limits.ts'
@@ -42,7 +41,7 @@ export class OtherBrokers {
   }
 
   #outboxesTo(brokerId: number): Outboxes {
-    return getOrMake(this.#outboxes, brokerId, () =>
+    return this.#outboxes.getOrInsertComputed(brokerId, () =>
       this.#newOutboxes(this.#connect(brokerId), this.#connect(brokerId)),
     )
   }

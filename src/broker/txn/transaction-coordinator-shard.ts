@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { TransactionRules } from '../../config/like/rules/transactions.ts'
 import type { Clock, Logger } from '../../env/env.ts'
@@ -207,7 +206,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
       wake()
       return () => undefined
     }
-    const waiting = getOrMake(this.#waiting, transactionalId, () => new Set())
+    const waiting = this.#waiting.getOrInsertComputed(transactionalId, () => new Set())
     waiting.add(wake)
     return () => waiting.delete(wake)
   }

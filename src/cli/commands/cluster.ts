@@ -2,7 +2,6 @@
 import { fstatSync, openSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { isatty } from 'node:tty'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { version } from '../../base/version.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
@@ -151,7 +150,7 @@ function nodesHere(
   const { logLevel, flags } = planned
   const open = (id: number) =>
     openLog(logLevel, flags.logFormat, openSync(logFileOf(directory, id), 'a'))
-  const logOf = (id: number) => getOrMake(logs, id, () => open(id))
+  const logOf = (id: number) => logs.getOrInsertComputed(id, () => open(id))
   return CommandNodes.of(planned, {
     logOf,
     warn: (text) => screen.warn(text),

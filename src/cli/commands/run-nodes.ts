@@ -1,5 +1,4 @@
 // Starts the nodes of `ottla run`, all in this process.
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { NodesHere } from '../../embed/running/nodes-here.ts'
 import { NotYet, poll } from '../../env/until.ts'
 import { FirstClient } from '../../launch/first-client.ts'
@@ -70,7 +69,7 @@ async function startPlanned(
     // Clients can change the log level of each node.
     const logs = new Map([[each.plan.nodes[0]!.id, log]])
     return CommandNodes.of(each, {
-      logOf: (id) => getOrMake(logs, id, () => openLog(logLevel, flags.logFormat)),
+      logOf: (id) => logs.getOrInsertComputed(id, () => openLog(logLevel, flags.logFormat)),
       warn,
       configuration: each,
       adminPort: each === planned ? flags.adminPort : undefined,

@@ -1,6 +1,5 @@
 // Chooses the KAFKA_… variables for the nodes of `ottla run` and `ottla cluster`. They share their
 // environment with applications, whose own variables may be spelled like keys of the broker.
-import { getOrMake } from '../../base/get-or-make.ts'
 import { isLoopback } from '../../base/loopback.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { listenersOf } from '../../config/listeners.ts'
@@ -98,7 +97,7 @@ function unsuitable(
   const byReason = new Map<string, BrokerVariable[]>()
   for (const variable of all) {
     const reason = reasonFor(variable)
-    if (reason !== undefined) getOrMake(byReason, reason, () => []).push(variable)
+    if (reason !== undefined) byReason.getOrInsertComputed(reason, () => []).push(variable)
   }
   return byReason
 }

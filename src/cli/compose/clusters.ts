@@ -1,6 +1,5 @@
 // Finds out which brokers of a file belong together, and gives each its id and its roles.
 import { createHash } from 'node:crypto'
-import { groupBy } from '../../base/group-by.ts'
 import { isLoopback } from '../../base/loopback.ts'
 import { hasRole } from '../../config/node-roles.ts'
 import { type BrokerService, hostsIn } from './broker-service.ts'
@@ -21,7 +20,7 @@ export function clustersOf(services: readonly BrokerService[]): Member[][] {
       for (const [each, label] of labels) if (label === from) labels.set(each, to)
     }
   }
-  return [...groupBy(services, (service) => labels.get(service)).values()].map(membersOf)
+  return [...Map.groupBy(services, (service) => labels.get(service)).values()].map(membersOf)
 }
 
 /** Returns the cluster's id in the file, or else one that its nodes determine. */

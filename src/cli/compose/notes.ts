@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { shownValue } from '../../base/secrets.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { sourceOf } from '../../config/variable-reader.ts'
@@ -16,7 +15,7 @@ export class Notes {
   }
 
   list(heading: string, ...names: readonly string[]): void {
-    for (const name of names) getOrMake(this.#lists, heading, () => new Set()).add(name)
+    for (const name of names) this.#lists.getOrInsertComputed(heading, () => new Set()).add(name)
   }
 
   leaveOut(kind: 'services' | 'settings' | 'ports', ...names: readonly string[]) {

@@ -1,6 +1,5 @@
 // Turns Compose files into the settings of nodes and registries on this machine.
 import { randomUuid } from '#protocol'
-import { groupBy } from '../../base/group-by.ts'
 import { hostPort } from '../../base/host-port.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError, type Setting } from '../../config/config-error.ts'
@@ -267,7 +266,7 @@ function topicsOf(
 ): Topic[] {
   const names = new Set(given.map(({ name }) => name))
   const ofFile = [...setup.topics.values()].filter(({ name }) => !names.has(name))
-  for (const [origin, topics] of groupBy(ofFile, (topic) => topic.origin)) {
+  for (const [origin, topics] of Map.groupBy(ofFile, (topic) => topic.origin)) {
     const shown = topics
       .slice(0, MAX_LISTED)
       .map(({ name, partitionCount: count }) =>

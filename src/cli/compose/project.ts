@@ -1,6 +1,5 @@
 // Finds the services of Compose files, through `include` and `extends`.
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { splitList } from '../../config/value.ts'
 import type { Variables } from '../../config/variable-reader.ts'
 import { interpolate, parseEnvFile, type Variable } from './interpolation.ts'
@@ -193,11 +192,14 @@ class ProjectReader {
     const file = textOf(base.map?.get('file'))
     const path = file === undefined ? undefined : pathIn(base, file)
     const { variables } = service.source
-    const known = getOrMake(this.#extended, variables, () => new Map<string, Definitions>())
+    const known = this.#extended.getOrInsertComputed(
+      variables,
+      () => new Map<string, Definitions>(),
+    )
     const others =
       path === undefined
         ? roots
-        : getOrMake(known, path, () =>
+        : known.getOrInsertComputed(path, () =>
             this.parse({ path, folder: dirname(path), variables }, base.place),
           )
     const found = others.flatMap((root) => servicesIn(root).get(name) ?? [])

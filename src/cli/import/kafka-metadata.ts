@@ -7,7 +7,6 @@ import {
   readKafkaRemoveTopicRecord,
   readKafkaTopicRecord,
 } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { imageRecords } from '../../broker/metadata/image-records.ts'
 import { MetadataDelta } from '../../broker/metadata/metadata-delta.ts'
 import { ConfigResourceType, emptyImage } from '../../broker/metadata/metadata-image.ts'
@@ -166,7 +165,7 @@ export class KafkaMetadata {
       this.#others.replay(config, 0)
       return
     }
-    const configs = getOrMake(this.#topicConfigs, resourceName, () => new Map())
+    const configs = this.#topicConfigs.getOrInsertComputed(resourceName, () => new Map())
     if (text === null) configs.delete(key)
     else configs.set(key, text)
   }

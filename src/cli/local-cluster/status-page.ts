@@ -1,5 +1,4 @@
 import { escapeControls } from '../../base/escape-controls.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { listenersOf } from '../../config/listeners.ts'
@@ -77,14 +76,16 @@ export function accessLines(configs: readonly BrokerConfig[]): string[] {
     .flatMap((config) => {
       const ports = new Map([[whoMayUse(config, listenerForUsers(config)), ['clients']]])
       for (const { name } of enabledServices(config)) {
-        getOrMake(ports, whoMayUse(config, listenerOf(config, name)), () => []).push(name)
+        ports.getOrInsertComputed(whoMayUse(config, listenerOf(config, name)), () => []).push(name)
       }
       for (const listener of listenersOf(config).filter(({ internal }) => internal)) {
         const name = listener.isController ? 'controllers' : 'brokers'
-        getOrMake(ports, whoMayUse(config, listener), () => []).push(name)
+        ports.getOrInsertComputed(whoMayUse(config, listener), () => []).push(name)
       }
       if (config.get('ottla.metrics.port') !== null) {
-        getOrMake(ports, whoMayUse(config, listenerOf(config, 'metrics')), () => []).push('metrics')
+        ports
+          .getOrInsertComputed(whoMayUse(config, listenerOf(config, 'metrics')), () => [])
+          .push('metrics')
       }
       const open = [...checkAccessRule(config), ...openBesideSecured(config)]
       return [

@@ -1,6 +1,5 @@
 import { basename, dirname, resolve } from 'node:path'
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { pushAll } from '../../base/push-all.ts'
 import { shellWord } from '../../base/shell-word.ts'
@@ -94,7 +93,7 @@ async function dump(
 /** Returns the targets by log directory, so that each write-ahead log is read once. */
 function byDirectory(targets: readonly Target[]): Map<string, Target[]> {
   const groups = new Map<string, Target[]>()
-  for (const target of targets) getOrMake(groups, target.directory, () => []).push(target)
+  for (const target of targets) groups.getOrInsertComputed(target.directory, () => []).push(target)
   return groups
 }
 

@@ -1,6 +1,5 @@
 import { basename } from 'node:path'
 import { decodeMetadataRecord, UnreadableMetadataRecord } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { shellWord } from '../../base/shell-word.ts'
 import { SegmentWalk } from '../../broker/log/inspection/segment-walk.ts'
 import { decodeProducers } from '../../broker/log/producers/producer-snapshot.ts'
@@ -140,7 +139,7 @@ export class KafkaDump {
   }
 
   #noteGap(path: string, from: number, to: number): void {
-    getOrMake(this.#gaps, path, () => []).push([from, to])
+    this.#gaps.getOrInsertComputed(path, () => []).push([from, to])
   }
 
   #recordLine(walk: SegmentWalk, cursor: RecordCursor, offset: number): string {

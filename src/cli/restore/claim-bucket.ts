@@ -1,6 +1,5 @@
 /** This file has all changes that a restore makes in the bucket. None of them deletes anything. */
 import { type MetadataRecord, randomUuid } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { brokerContent, type Ends } from '../../broker/backup/broker-part.ts'
 import { addDigest, type Content, encodeContent } from '../../broker/backup/format.ts'
@@ -139,7 +138,7 @@ export async function writeBackup(
         const content = { epoch, offset: copied.count, topic, batches: copied.batches }
         logs.push(() => write(keys.log(planned.topicId, index), content, copied.atMs))
       } else if (knownEnd !== undefined && knownEnd.offset >= endOffsetOf(partition)) {
-        getOrMake(lacking, planned.topicId, () => []).push([index, knownEnd.offset])
+        lacking.getOrInsertComputed(planned.topicId, () => []).push([index, knownEnd.offset])
       }
     }
   }

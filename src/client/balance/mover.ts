@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol'
 import { Backoff } from '../../base/backoff.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { inChunks } from '../../base/in-chunks.ts'
 import { pause } from '../../env/pause.ts'
 import { BrokerError, hasCode } from '../broker-error.ts'
@@ -153,7 +152,7 @@ export class Mover {
     const isUnguarded =
       (await activeController(this.#client)).versionOf('AlterPartitionReassignments') === 0
     const changesCount = ({ replicas, target }: PlannedMove) => replicas.length !== target.length
-    for (const [isMeant, moves] of groupBy(wave, changesCount)) {
+    for (const [isMeant, moves] of Map.groupBy(wave, changesCount)) {
       await this.#reassign(moves, isUnguarded || isMeant)
     }
   }

@@ -1,5 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
-
 /** A replica or a leadership of a partition, which `Spread` moves between nodes. */
 export interface Item {
   readonly topic: string
@@ -72,7 +70,7 @@ export class Load<Each extends Item> {
   }
 
   #account({ topic, sizeBytes }: Each, sign: number): void {
-    getOrMake(this.#perTopic, topic, () => ({ count: 0 })).count += sign
+    this.#perTopic.getOrInsertComputed(topic, () => ({ count: 0 })).count += sign
     this.sizeBytes += sign * sizeBytes
     this.#sorted = undefined
   }
@@ -167,7 +165,7 @@ export class Spread<Each extends Item> {
   }
 
   #movable(from: Load<Each>, to: Load<Each>, limit: number): Each[] {
-    const blocked = getOrMake(this.#blocked, from, () => new Set())
+    const blocked = this.#blocked.getOrInsertComputed(from, () => new Set())
     if (blocked.has(to)) return []
     const found = from.some((item) => this.allows(item, from, to), limit)
     if (found.length === 0) blocked.add(to)

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import { conditionalKeys, errorOfCompanion, keyOf } from '../refused-records.ts'
 import type { PendingRecord, Publication } from './publication.ts'
 
@@ -15,7 +14,7 @@ export function formGroups({ entries, asBatch }: Publication): void {
   }
   const keys = conditionalKeys(entries)
   if (keys.size === 0) return
-  for (const [key, group] of groupBy(entries, keyOf)) {
+  for (const [key, group] of Map.groupBy(entries, keyOf)) {
     if (key === undefined || group.length < 2 || !keys.has(key)) continue
     for (const entry of group) entry.group = group
   }

@@ -1,5 +1,4 @@
 import { ErrorCode, type ProduceResponse } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import type { BrokerConnection } from '../broker-connection.ts'
@@ -49,7 +48,7 @@ export class ProduceRequests {
 
   /** Makes one attempt with the next batch of the queue, and then calls `done`. */
   attempt(leader: number, queue: PartitionQueue, done: () => void): void {
-    const waiting = getOrMake(this.#waiting, leader, () => {
+    const waiting = this.#waiting.getOrInsertComputed(leader, () => {
       const first: Waiting = new Map()
       this.#sendSoon(leader, first)
       return first

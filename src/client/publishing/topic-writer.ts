@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { pause } from '../../env/pause.ts'
 import { BrokerError } from '../broker-error.ts'
 import type { KafkaClient } from '../kafka-client.ts'
@@ -156,7 +155,7 @@ export class TopicWriter {
       }
       const code = ErrorCode.INVALID_RECORD
       const reason = 'with an expected offset, the records of a key must name the same partition'
-      return getOrMake(refusals, code, () => new BrokerError(code, reason))
+      return refusals.getOrInsertComputed(code, () => new BrokerError(code, reason))
     })
     for (const entry of accepted) this.#enqueue(entry, partitionOf(entry))
   }
@@ -188,17 +187,19 @@ export class TopicWriter {
     made: Map<number, Error>,
   ): Error | undefined {
     if (this.#leaders[partition] === undefined) {
-      return getOrMake(made, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, () => this.#noPartition())
+      return made.getOrInsertComputed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, () =>
+        this.#noPartition(),
+      )
     }
     if (!Number.isInteger(timestampMs) || timestampMs < -1 || timestampMs > MAX_TIMESTAMP_MS) {
       const code = ErrorCode.INVALID_TIMESTAMP
       const reason = 'the timestamp is not a time in milliseconds since 1970'
-      return getOrMake(made, code, () => new BrokerError(code, reason))
+      return made.getOrInsertComputed(code, () => new BrokerError(code, reason))
     }
     if (!isShortOfMemory || this.#works(partition)) return undefined
     const code = ErrorCode.LEADER_NOT_AVAILABLE
     const reason = 'the partition is not available, and too many records are waiting already'
-    return getOrMake(made, code, () => new BrokerError(code, reason))
+    return made.getOrInsertComputed(code, () => new BrokerError(code, reason))
   }
 
   #noPartition(): Error {

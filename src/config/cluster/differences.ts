@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import { nounFor } from '../../base/plural.ts'
 import { HIDDEN } from '../../base/secrets.ts'
 import { namesPath } from '../broker-config.ts'
@@ -43,7 +42,7 @@ export function differencesOf(nodes: readonly NodeSettings[]): Difference[] {
       .filter(({ isBroker }) => isBroker || OF_CONTROLLERS.includes(key))
       .filter(({ values }) => isClusterWide(key) || key === STORAGE || values.has(key))
     const texts = compared.map((node) => comparable(key, settingOf(node, key)))
-    const groups = groupBy([...compared.keys()], (at) => shown(texts[at] ?? '', texts))
+    const groups = Map.groupBy([...compared.keys()], (at) => shown(texts[at] ?? '', texts))
     const values = [...groups].map(([value, places]) => {
       return { value, nodeIds: places.map((at) => compared[at]!.nodeId) }
     })

@@ -1,5 +1,4 @@
 // Which config keys a client can set and see under `ottla.like`.
-import { getOrMake } from '../../base/get-or-make.ts'
 import { ConfigSource } from '../broker-config.ts'
 import { type ConfigEntry, TYPE_CODES } from '../describe.ts'
 import { topicKeyRows } from '../keys.ts'
@@ -48,7 +47,7 @@ export function entriesOfRelease(
   entries: readonly ConfigEntry[],
 ): readonly ConfigEntry[] {
   if (release === undefined) return entries
-  return getOrMake(adjusted, entries, () => {
+  return adjusted.getOrInsertComputed(entries, () => {
     const own = new Map(entries.map((entry) => [entry.name, entry]))
     const listed = new Map([...release[kind]].filter(([, [, , rules]]) => !rules?.hidden))
     const recorded = [...listed].map(([name, key]) => {

@@ -4,7 +4,6 @@
 //   feature               [lowest level, highest level, level of a new cluster]
 //   broker, topic, group  [type, default, { dynamic, hidden, min, max }]
 // A hidden key can be set, but is not described.
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { ValueType } from '../keys/row.ts'
 import { APIS_AND_RESOURCES } from './recorded/apis-and-resources.ts'
 import { BROKER_KEYS } from './recorded/broker-keys.ts'
@@ -34,7 +33,7 @@ const parsed = new Map<Release, ReleaseFacts>()
 
 /** Returns the facts of a release. They stay text until somebody asks. */
 export function factsOf(name: Release): ReleaseFacts {
-  return getOrMake(parsed, name, () => {
+  return parsed.getOrInsertComputed(name, () => {
     const lines = recordedLines(name)
     const ofKind = <Fact>(kind: string) =>
       new Map<string, Fact>(

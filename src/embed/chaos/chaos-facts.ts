@@ -1,5 +1,4 @@
 // Adds up what chaos has done on a broker and on those of its admin port, and judges the whole.
-import { groupBy } from '../../base/group-by.ts'
 import type { ChaosKind } from '../../config/chaos-kinds.ts'
 import type { ChaosDelivery, ChaosEvent, ChaosReport } from '../contract/chaos-report.ts'
 import { SPARED, WARNINGS } from './notes.ts'
@@ -105,7 +104,7 @@ function missedRedeliveries(facts: ChaosFacts): string[] {
 }
 
 function sentences(statements: readonly Statement[]): string[] {
-  return [...groupBy(statements, ({ sentence }) => sentence)].map(([sentence, equal]) => {
+  return [...Map.groupBy(statements, ({ sentence }) => sentence)].map(([sentence, equal]) => {
     const names = [...new Set(equal.map(({ name }) => name))]
     const more = names.length - NAMES_OF_SENTENCE
     return `${names.slice(0, NAMES_OF_SENTENCE).join(', ')}${more > 0 ? ` and ${more} more` : ''}: ${sentence}`

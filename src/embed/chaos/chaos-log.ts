@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import type { ChaosKind } from '../../config/chaos-kinds.ts'
@@ -30,7 +29,7 @@ class Sentences {
   readonly #names = new Map<string, Set<string>>()
 
   add(noun: string, name: string | null, sentence: string): void {
-    const names = getOrMake(this.#names, sentence, () => new Set())
+    const names = this.#names.getOrInsertComputed(sentence, () => new Set())
     if (names.size < MAX_NAMES) names.add(named(noun, shortened(name ?? '')))
   }
 
@@ -92,7 +91,7 @@ export class ChaosLog {
   }
 
   #entry<Entry>(entries: Map<string, Entry>, key: string, make: () => Entry): Entry {
-    const entry = getOrMake(entries, key, make)
+    const entry = entries.getOrInsertComputed(key, make)
     if (entries.size > MAX_NAMES)
       this.note(`The report has the last ${MAX_NAMES} groups and topics.`)
     keepNewest(entries, MAX_NAMES)

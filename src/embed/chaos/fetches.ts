@@ -1,6 +1,5 @@
 import { ErrorCode, type FetchResponseDraft, inMemory } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { decompressionLimits } from '../../broker/api/decompression-limits.ts'
 import type { Caller, HandlerResult, RequestContext } from '../../broker/api/request-context.ts'
@@ -195,7 +194,7 @@ export class Fetches {
     if (this.#delays.isBacklogHeld(context, reading)) return 'none'
     if (member === undefined) return 'all'
     if (groups.isStalled(member)) return 'none'
-    return getOrMake(rules, member, () => rejoins.deliveryRule(member))(name, fetched)
+    return rules.getOrInsertComputed(member, () => rejoins.deliveryRule(member))(name, fetched)
   }
 
   /** Returns the first records of a partition, or undefined if it cannot be cut after them. */
@@ -218,7 +217,7 @@ export class Fetches {
 
   #cut(context: RequestContext, { fetched, topic, name, member }: Reading): void {
     const { seed, log } = this.#disturber
-    const counts = getOrMake(this.#cuts, context.caller, () => new Map<string, number>())
+    const counts = this.#cuts.getOrInsertComputed(context.caller, () => new Map<string, number>())
     const cuts = counts.get(name) ?? 0
     if (!this.#disturber.isOn('small-fetch') || cuts >= MAX_CUTS) return
     // A mirror of Ottla stores batches as they come, and refuses one that overlaps the last.

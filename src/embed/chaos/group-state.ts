@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { type Client, clientOf } from './clients.ts'
 import type { Disturber } from './disturber.ts'
@@ -82,7 +81,7 @@ export class GroupState {
   }
 
   at(partition: string): Position {
-    return getOrMake(this.positions, partition, () => new Position())
+    return this.positions.getOrInsertComputed(partition, () => new Position())
   }
 
   /** Reports whether it is known where the group would resume in these partitions. */

@@ -1,5 +1,4 @@
 import { escapeControls } from '../../base/escape-controls.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { timeOfDay } from '../../env/node/date-at.ts'
 import { patternOf } from '../check/names.ts'
@@ -71,7 +70,10 @@ function subjectLine({ group, topic, counts, firstTime, lastTime }: ChaosSubject
 
 /** Adds up the deliveries whose names differ only in a random part. */
 function merged(deliveries: readonly ChaosDelivery[]): ChaosDelivery[] {
-  const equal = groupBy(deliveries, ({ group, topic }) => `${patternOf(topic)} ${patternOf(group)}`)
+  const equal = Map.groupBy(
+    deliveries,
+    ({ group, topic }) => `${patternOf(topic)} ${patternOf(group)}`,
+  )
   return [...equal.values()].map((all) =>
     all.reduce((sum, { group, topic, records, repeated }) => ({
       group: group === sum.group ? group : patternOf(group),

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { topicIn } from '../../base/partition-key.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { hasLeft } from '../../broker/api/leave-on-disconnect.ts'
@@ -90,7 +89,7 @@ export class Rejoins {
       intervalMs: USUAL_INTERVAL_MS,
       failedFetchMs: -Infinity,
     })
-    return getOrMake(this.#timings, member, make)
+    return this.#timings.getOrInsertComputed(member, make)
   }
 
   /** Tells the report of a group that neither kind can be applied to. */
@@ -226,7 +225,7 @@ export class Rejoins {
       const causesRebalance = awaitsVisit || this.#redelivery.appliesTo(member, partition)
       if (!causesRebalance || fetchOffset < group.at(partition).sentEnd) return 'all'
       if (!timing.waitingSinceMs.has(partition)) timing.latestPartition = partition
-      const sinceMs = getOrMake(timing.waitingSinceMs, partition, () => this.#nowMs)
+      const sinceMs = timing.waitingSinceMs.getOrInsertComputed(partition, () => this.#nowMs)
       const waitedMs = this.#nowMs - sinceMs
       if (waitedMs > LONGEST_HANDLING_MS) this.#disturber.log.note(NOTES.waitForHeartbeat)
       // Records wait for one heartbeat only, also if its rebalance has come before them.

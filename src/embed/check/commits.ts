@@ -1,6 +1,5 @@
 import { ErrorCode, KafkaError, type Requests } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { orKafkaError } from '../../broker/api/responses.ts'
@@ -254,7 +253,7 @@ export class CommitRule implements Rule {
     for (const { observation, hasFetched, isSeek } of this.#skips.values()) {
       if (hasFetched) yield { isAdvice: isSeek(), ...observation }
     }
-    const byTopic = groupBy(
+    const byTopic = Map.groupBy(
       [...this.#steps.values()],
       ({ commit }) => `${commit.topicId} ${commit.group}`,
     )

@@ -1,5 +1,4 @@
 import { escapeControls } from '../../base/escape-controls.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { shellWord } from '../../base/shell-word.ts'
 import { timeOfDay } from '../../env/node/date-at.ts'
@@ -24,7 +23,7 @@ export function checkLines({ findings, notes, untested }: CheckReport): string[]
       `  Remedy: ${finding.remedy}`,
       `  If it is meant: --check-allow ${allowanceOf(finding)} (check.allow in the library)`,
     ]),
-    ...[...groupBy(advice, ({ kind }) => kind).values()].flatMap(([first, ...more]) => [
+    ...[...Map.groupBy(advice, ({ kind }) => kind).values()].flatMap(([first, ...more]) => [
       `advice ${first!.kind}: ${subjectOf(first!)}${more.length > 0 ? `, and ${more.length} more` : ''}`,
       `  ${first!.what} ${first!.consequence} ${first!.remedy}`,
     ]),
@@ -58,7 +57,7 @@ const RESOURCE_OPTIONS: Readonly<Record<string, string>> = { USER: 'user-princip
 export function aclLines(acls: readonly NeededAcl[]): string[] {
   const commands = (isOnlyListed: boolean) => {
     const chosen = acls.filter((acl) => acl.isOnlyListed === isOnlyListed)
-    const byResource = groupBy(chosen, (acl) => JSON.stringify({ ...acl, operation: '' }))
+    const byResource = Map.groupBy(chosen, (acl) => JSON.stringify({ ...acl, operation: '' }))
     return [...byResource.values()].map(commandOf)
   }
   const listed = commands(true)

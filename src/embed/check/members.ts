@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { groupBy } from '../../base/group-by.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { readSubscribedTopics } from '../../broker/group/consumer/embedded-protocol.ts'
 import type { ClusterImage } from '../../broker/metadata/image.ts'
@@ -220,7 +219,7 @@ export class MemberRule implements Rule {
     const subscribed = [...this.#members.values()].flatMap(({ group, clientId, subscription }) =>
       subscription?.names.length ? [{ group, clientId, ...subscription }] : [],
     )
-    for (const [group, members] of groupBy(subscribed, (member) => member.group)) {
+    for (const [group, members] of Map.groupBy(subscribed, (member) => member.group)) {
       if (new Set(members.map(({ names }) => names.join())).size === 1) continue
       if (members.length > MAX_COMPARED) this.#host.reachedLimit('compared members', MAX_COMPARED)
       const compared = members.slice(0, MAX_COMPARED)

@@ -1,6 +1,4 @@
 import type { ApiName, Requests } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { type Authorization, accessOf } from '../../broker/api/authorization/authorization.ts'
 import { authorizations } from '../../broker/api/authorization/table.ts'
 import {
@@ -119,7 +117,7 @@ export class NeededAcls {
       })
     }
     const make = () => ({ ...broker, authorizer: new AskedAuthorizer(accessOf) })
-    return { ...context, broker: getOrMake(this.#brokers, broker, make) }
+    return { ...context, broker: this.#brokers.getOrInsertComputed(broker, make) }
   }
 
   #note(who: Requester, operation: Operation, type: ResourceType, name: string, isListed: boolean) {
@@ -144,7 +142,7 @@ export class NeededAcls {
   /** Returns the ACLs without those that others imply, sorted. */
   least(): NeededAcl[] {
     const least: NeededAcl[] = []
-    for (const [principal, all] of groupBy([...this.#asked.values()], (acl) => acl.principal)) {
+    for (const [principal, all] of Map.groupBy([...this.#asked.values()], (acl) => acl.principal)) {
       const ranked = all.toSorted((one, other) => rankOf(one) - rankOf(other))
       const writes = all.some(
         (acl) => acl.resourceType === TOPIC && acl.operation === Operation.WRITE,
@@ -154,7 +152,7 @@ export class NeededAcls {
       for (const acl of ranked) {
         const { resourceType, resourceName, isOnlyListed } = acl
         const isLiteral = acl.patternType === PatternType.LITERAL
-        const same = getOrMake(literal, resourceName, () => [])
+        const same = literal.getOrInsertComputed(resourceName, () => [])
         const wider = prefixed.filter((each) => resourceName.startsWith(each.resourceName))
         const implies = (each: Acl) =>
           each.resourceType === resourceType && speaksOf(each, acl.operation as Operation)

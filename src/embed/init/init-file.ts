@@ -1,5 +1,4 @@
 import { dirname, isAbsolute, join, resolve } from 'node:path'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { fileText } from '../../config/file-text.ts'
 import { type UserPassword, userSettings } from '../../config/users.ts'
 import { readConfigFileAsync } from '../../env/node/disk/config-file.ts'
@@ -89,7 +88,7 @@ export async function readInitFile(name: string, absolutePath: string): Promise<
       : [yaml.lineOf(['records', at, 'value'])]
     const source = await failingAt(entry.place, () => new RecordSource(entry, lines, schemas))
     const make = () => ({ place: entry.place, sources: [], ...completeTopic(fields.topic) })
-    getOrMake(topics, fields.topic, make).sources.push(source)
+    topics.getOrInsertComputed(fields.topic, make).sources.push(source)
   }
   const acls = readAcls(given.acls ?? [], yaml)
   return { users, topics: [...topics.values()], schemas, acls, files }

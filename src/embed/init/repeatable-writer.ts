@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { describeProducers } from '../../client/active-producers.ts'
 import { errorOfLeader } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
@@ -59,7 +58,7 @@ export class RepeatableWriter {
     const partition =
       partitionOf(record, source.placement, count) ??
       (key === null ? this.#turn++ % count : partitionOfKey(key, 0, key.length, count))
-    getOrMake(this.#waiting, partition, () => []).push(record)
+    this.#waiting.getOrInsertComputed(partition, () => []).push(record)
     this.#waitingBytes += mostBytes(record)
     return this.#waitingBytes < ROUND_BYTES ? undefined : this.flush(source)
   }

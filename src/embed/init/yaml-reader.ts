@@ -16,7 +16,6 @@ import {
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml'
-import { getOrMake } from '../../base/get-or-make.ts'
 import {
   Alias,
   Anchored,
@@ -199,7 +198,7 @@ export class YamlReader {
     if (isKey) {
       if (typeof value === 'symbol' || (type === 'PLAIN' && source === '<<')) return MERGE
       if (this.#keys.size === MAX_SHARED_KEYS) this.#keys.clear()
-      return getOrMake(this.#keys, flattened(source), () => source)
+      return this.#keys.getOrInsertComputed(flattened(source), () => source)
     }
     if (typeof value === 'string') return flattened(value)
     return typeof value === 'number' && `${value}` !== source ? new Digits(source, value) : value

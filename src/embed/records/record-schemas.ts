@@ -1,7 +1,6 @@
 // This file is a separate bundle, which is loaded with the first record that has a schema. Unlike a
 // service, it needs no worker, since a slow schema holds up only the test that owns it.
 import { errorText } from '../../base/error-text.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { didYouMean } from '../../base/nearest.ts'
 import type { ParsedSchema } from '../../services/schemas/formats/format.ts'
 import { parseSchema, SchemaParser } from '../../services/schemas/parse-schema.ts'
@@ -78,7 +77,7 @@ export class RecordSchemas {
   }
 
   #parse(schema: StoredSchema): ParsedSchema {
-    return getOrMake(this.#parsed, schema, () => parseSchema(this.#stored, schema))
+    return this.#parsed.getOrInsertComputed(schema, () => parseSchema(this.#stored, schema))
   }
 }
 

@@ -1,5 +1,4 @@
 import { ErrorCode, errorName, isRetriable } from '#protocol'
-import { groupBy } from '../../base/group-by.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import { ACKS_LEADER, type Partition } from '../../broker/replica/partition.ts'
 import { AppendRequest } from '../../broker/replica/produce/append-request.ts'
@@ -53,7 +52,7 @@ export class RecordWriter {
   ): Promise<RecordPosition[]> {
     const maxBytes = this.#view.newest.config.topicConfig(topic.configs)['max.message.bytes']
     const placed = this.#placed(topic, records, maxBytes)
-    const writes = [...groupBy(placed, ({ position }) => position.partition)].map(
+    const writes = [...Map.groupBy(placed, ({ position }) => position.partition)].map(
       async ([index, all]) => {
         // Conditional records need a single batch, since only a batch is stored all or none.
         const isAtomic = all.some(({ record }) => isConditional(record))

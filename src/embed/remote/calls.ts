@@ -1,5 +1,4 @@
 // What `connectBroker` asks of the admin port. A later release must still answer each call.
-import { getOrMake } from '../../base/get-or-make.ts'
 import { hostPort } from '../../base/host-port.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import { NotYet } from '../../env/until.ts'
@@ -58,7 +57,7 @@ export async function answerCall(
 function callsOf(kafka: EmbeddedKafka) {
   const { clock, faults, recorder } = kafka
   const probes = RunningKafka.probesOf(kafka)
-  const added = getOrMake(addedFaults, kafka, () => new Map())
+  const added = addedFaults.getOrInsertComputed(kafka, () => new Map())
   const faultOf = (id: number): ActiveFault => {
     const fault = added.get(id)
     if (fault !== undefined) return fault
@@ -113,7 +112,7 @@ function callsOf(kafka: EmbeddedKafka) {
 }
 
 function callsOfWorkers(kafka: EmbeddedKafka) {
-  const workers = getOrMake(testWorkers, kafka, () => new TestWorkers())
+  const workers = testWorkers.getOrInsertComputed(kafka, () => new TestWorkers())
   return {
     'workers.join': (worker: TestWorker) => workers.join(worker),
     'workers.leave': (id: number) => workers.leave(id),

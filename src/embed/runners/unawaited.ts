@@ -1,5 +1,4 @@
 // Tracks running matchers, since a test that forgets to `await` one would end first, and pass.
-import { getOrMake } from '../../base/get-or-make.ts'
 
 interface Verdict {
   readonly pass: boolean
@@ -16,7 +15,7 @@ export function underWay(
   isNot: boolean | undefined,
   verdict: Promise<Verdict>,
 ): Promise<Verdict> {
-  const all = getOrMake(running, broker, () => new Set())
+  const all = running.getOrInsertComputed(broker, () => new Set())
   const lead = `${matcher} fails, and the test has no await before it: `
   const failure = verdict
     .then(

@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { groupBy } from '../../base/group-by.ts'
 import { partitionName } from '../../base/partition-key.ts'
 import { pushAll } from '../../base/push-all.ts'
 import type { GroupCoordinator } from '../../broker/group/group-coordinator.ts'
@@ -70,17 +69,19 @@ export class UnfinishedWork {
     const running = this.#known.members.filter((it) => this.#known.mayRun(it))
     this.#members = running.filter((it) => !isIgnoredMember(it, options.ignore))
     const isCurrent = (it: FetchPosition) => it.topicId === sources.get(it.name)?.replica.topicId
-    this.#positions = groupBy(this.#known.allPositions.filter(isCurrent), ({ name }) => name)
+    this.#positions = Map.groupBy(this.#known.allPositions.filter(isCurrent), ({ name }) => name)
   }
 
   /** Resolves to a line for each piece of work. */
   async describe(): Promise<string[]> {
-    const ofGroups = [...groupBy(this.#members, (it) => it.group)].map(async ([group, members]) => {
-      const found = await this.#ofGroup(group, members)
-      if (group.type !== 'streams') return found
-      pushAll(this.ofStreamsGroups, found)
-      return []
-    })
+    const ofGroups = [...Map.groupBy(this.#members, (it) => it.group)].map(
+      async ([group, members]) => {
+        const found = await this.#ofGroup(group, members)
+        if (group.type !== 'streams') return found
+        pushAll(this.ofStreamsGroups, found)
+        return []
+      },
+    )
     const lines = (await Promise.all([...ofGroups, this.#ofCoordinators()])).flat()
     if (lines.length === 0) lines.push(...this.#doubts)
     const positions = [...this.#positions.values()].flat()

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { BrokerError } from '../../client/broker-error.ts'
 import { describeConfigs, ResourceType } from '../../client/configs.ts'
 import { type Fetched, fetchFrom } from '../../client/fetcher.ts'
@@ -109,7 +108,7 @@ export class Hubs {
     const { env, topicVersion } = this.#context
     const version = async () => topicVersion?.(topic)
     const made = () => new TopicWatch(this.#client, env.logger, topic, version)
-    const watch = getOrMake(this.#watches, topicId, made)
+    const watch = this.#watches.getOrInsertComputed(topicId, made)
     watch.add(partition, offset, wake)
     return () => {
       watch.remove(partition, wake)

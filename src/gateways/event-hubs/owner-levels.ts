@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Publisher } from '../../client/publisher.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
@@ -76,7 +75,7 @@ export class OwnerLevels {
       if (ownerLevel !== undefined || this.#hasTopic) await this.#claim(receiver, id)
       const claim = this.#claims.get(key)
       if (claim?.id !== (ownerLevel === undefined ? undefined : id)) throw stolen(claim)
-      getOrMake(this.#receivers, key, () => new Set()).add(receiver)
+      this.#receivers.getOrInsertComputed(key, () => new Set()).add(receiver)
     } catch (error) {
       this.leave(receiver)
       throw error

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Metric } from '../../services/service.ts'
 
 /** The counters of this node's gateway. */
@@ -10,7 +9,7 @@ export class Counts {
   readonly #requests = new Map<string, Map<string, number>>()
 
   request(operation: string, error = 'none'): void {
-    const own = getOrMake(this.#requests, operation, () => new Map<string, number>())
+    const own = this.#requests.getOrInsertComputed(operation, () => new Map<string, number>())
     own.set(error, (own.get(error) ?? 0) + 1)
   }
 

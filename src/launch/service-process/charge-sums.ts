@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Charge } from '../../broker/quota/client-quotas.ts'
 import type { Clock } from '../../env/env.ts'
 
@@ -21,6 +20,6 @@ export function sendingSums(
   return (charge) => {
     if (sums.size === 0) clock.after(SUMMING_MS, sendAll)
     const name = `${charge.kind} ${charge.user.length} ${charge.user}${charge.clientId}`
-    getOrMake(sums, name, () => ({ ...charge, amount: 0 })).amount += charge.amount
+    sums.getOrInsertComputed(name, () => ({ ...charge, amount: 0 })).amount += charge.amount
   }
 }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { canonicalAddress } from '../../base/ip-address.ts'
 import { type Acl, PatternType, WILDCARD } from './acl.ts'
 
@@ -26,8 +25,8 @@ export class AclIndex {
       const acl = withPrintedHost(stored)
       const type = this.#typeOf(acl.resourceType)
       const byName = acl.patternType === PatternType.PREFIXED ? type.prefixed : type.literal
-      const byPrincipal = getOrMake(byName, acl.resourceName, (): ByPrincipal => new Map())
-      getOrMake(byPrincipal, acl.principal, () => []).push(acl)
+      const byPrincipal = byName.getOrInsertComputed(acl.resourceName, (): ByPrincipal => new Map())
+      byPrincipal.getOrInsertComputed(acl.principal, () => []).push(acl)
       type.all.push(acl)
     }
     for (const { prefixed, lengths } of this.#byType.values()) {
@@ -58,7 +57,7 @@ export class AclIndex {
 
   #typeOf(resourceType: number): OfType {
     const create = () => ({ all: [], literal: new Map(), prefixed: new Map(), lengths: [] })
-    return getOrMake(this.#byType, resourceType, create)
+    return this.#byType.getOrInsertComputed(resourceType, create)
   }
 }
 

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { OWN_PREFIX } from '../../config/own-topics.ts'
 import { NODE, type Principal, printPrincipal } from '../principal.ts'
 import {
@@ -64,7 +63,7 @@ export class Authorizer {
   }
 
   #indexOf(acls: ReadonlyMap<string, Acl>): AclIndex {
-    return getOrMake(this.#indexes, acls, () => new AclIndex(acls.values()))
+    return this.#indexes.getOrInsertComputed(acls, () => new AclIndex(acls.values()))
   }
 }
 

@@ -1,4 +1,4 @@
-import { createPublicKey, type JsonWebKey } from 'node:crypto'
+import { createPublicKey, type webcrypto } from 'node:crypto'
 import { Backoff } from '../../base/backoff.ts'
 import { errorText } from '../../base/error-text.ts'
 import { JsonLimitError, parseJson } from '../../base/json/json.ts'
@@ -226,7 +226,7 @@ const MIN_RSA_BITS = 2048
 /** Returns why a JSON Web Key cannot verify tokens, or undefined if nothing speaks against it. */
 function whyUnusable(jwk: object): string | undefined {
   try {
-    const key = createPublicKey({ key: jwk as JsonWebKey, format: 'jwk' })
+    const key = createPublicKey({ key: jwk as webcrypto.JsonWebKey, format: 'jwk' })
     const bits = key.asymmetricKeyDetails?.modulusLength
     if (bits === undefined || bits >= MIN_RSA_BITS) return undefined
     return `an RSA key needs at least ${MIN_RSA_BITS} bits, not ${bits}`

@@ -1,5 +1,4 @@
 import { errorText } from '../../base/error-text.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import type { Clock, Http, Logger } from '../../env/env.ts'
@@ -49,7 +48,9 @@ export class ListenerTokens {
     }
     const { listener, keySets = new Map<string, KeySet>() } = options
     this.#keys =
-      url === null ? undefined : getOrMake(keySets, listener, () => this.#keySet(urlKey, url))
+      url === null
+        ? undefined
+        : keySets.getOrInsertComputed(listener, () => this.#keySet(urlKey, url))
     if (unsecured !== undefined) {
       options.logger.warn(
         { listener },

@@ -1,6 +1,5 @@
 import { createHmac, pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import { normalizeUnicode } from '../../base/normalized.ts'
 import type { Random } from '../../env/env.ts'
@@ -62,7 +61,10 @@ export class PasswordSalting {
 
   #inTurn(address: string, user: string, given: Password): Promise<Buffer> {
     const [mechanism, password, salt, iterations] = given
-    const waiting = getOrMake(this.#waiting, address, () => ({ count: 0, users: new Map() }))
+    const waiting = this.#waiting.getOrInsertComputed(address, () => ({
+      count: 0,
+      users: new Map(),
+    }))
     const own = waiting.users.get(user) ?? []
     if (own.length >= MAX_WAITING_OF_USER || waiting.count >= MAX_WAITING_OF_ADDRESS) {
       throw new TooManyLogins()

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import { type CompactionData, type KeysData, shareOf } from './report.ts'
 import { bytesOf } from './stratum-reader.ts'
@@ -39,7 +38,7 @@ export class KeyCounts {
     this.#withKey++
     this.#bytes += bytesOf(record)
     this.#records.set(id, (this.#records.get(id) ?? 0) + 1)
-    const state = getOrMake(this.#states, `${record.partition}:${id}`, () => ({
+    const state = this.#states.getOrInsertComputed(`${record.partition}:${id}`, () => ({
       keptBytes: 0,
       strata: 0,
       lastStratum: -1,

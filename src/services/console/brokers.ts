@@ -1,5 +1,4 @@
 import type { MetadataResponse } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { hostPort } from '../../base/host-port.ts'
 import { describeCluster } from '../../client/cluster-info.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
@@ -73,7 +72,7 @@ export async function clusterState(
 /** A node knows whether it has contact with the controller. Without one, the cluster is asked. */
 async function quorumProblem({ client, whyNotReady }: ConsoleRequest): Promise<string | undefined> {
   if (whyNotReady !== undefined) return whyNotReady()[0]
-  const probe = getOrMake(quorumProbes, client, () => client.fork())
+  const probe = quorumProbes.getOrInsertComputed(client, () => client.fork())
   const answer = ifAnswered(describeQuorum(probe)).catch(asOutage)
   const result = await within(client.world.clock, ANSWER_MS, answer, () => {
     quorumProbes.delete(client)

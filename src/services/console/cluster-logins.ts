@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto'
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { isObject, parsedJson } from '../../base/json/json.ts'
 import { BrokerError } from '../../client/broker-error.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
@@ -53,7 +52,7 @@ export class ClusterLogins {
   async of(request: HttpRequest, realm: string): Promise<ClusterLogin> {
     const authorization = request.header('authorization') ?? ''
     const key = createHash('sha256').update(authorization).digest('base64')
-    const session = getOrMake(this.#sessions, key, () => this.#open(key, authorization))
+    const session = this.#sessions.getOrInsertComputed(key, () => this.#open(key, authorization))
     session.holders++
     request.onClose(() => release(session))
     let login: ClusterLogin | undefined

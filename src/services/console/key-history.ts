@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { KeyReader } from '../../client/keys.ts'
 import { HttpError } from '../../http/http-error.ts'
@@ -32,7 +31,7 @@ export async function keyHistory(request: ConsoleRequest): Promise<KeyData> {
     const text = query.get(each)
     return text === null ? undefined : numberIn(text)
   })
-  const reader = getOrMake(readers, client, () => new KeyReader(client))
+  const reader = readers.getOrInsertComputed(client, () => new KeyReader(client))
   const selection = { asOfMs, beforeOffset, maxRecords: PAGE }
   const page = await promptly(client, reader.read(name, await keyIn(request), selection))
   const { partition, expectedOffset, records, next } = page

@@ -1,7 +1,5 @@
 // Views of a cluster that is partly down. The metadata alone does not show an outage: it changes
 // some seconds after a failure, and not at all without a quorum.
-import { getOrMake } from '../../base/get-or-make.ts'
-import { groupBy } from '../../base/group-by.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { OffsetTime } from '../../client/offsets.ts'
 import { asOutage, knownOffsets } from '../../client/partial-reads.ts'
@@ -23,7 +21,7 @@ const probes = new WeakMap<KafkaClient, KafkaClient>()
 const checks = new WeakMap<KafkaClient, Promise<string | undefined>>()
 
 function probeOf(client: KafkaClient): KafkaClient {
-  return getOrMake(probes, client, () => client.fork())
+  return probes.getOrInsertComputed(client, () => client.fork())
 }
 
 /** Returns the ids of the brokers that the metadata lists, and that do not answer. */
@@ -45,7 +43,7 @@ export async function silentBrokers(client: KafkaClient): Promise<number[]> {
 export function promptly<Value>(client: KafkaClient, work: Promise<Value>): Promise<Value> {
   const giveUp = async () => {
     const check = () => outageOf(client).finally(() => checks.delete(client))
-    const outage = await getOrMake(checks, client, check)
+    const outage = await checks.getOrInsertComputed(client, check)
     if (outage === undefined) return promptly(client, work)
     throw new HttpError(503, `no answer has come within ${PATIENCE_MS / 1_000} s, and ${outage}`)
   }
@@ -77,7 +75,7 @@ function ignoreOutage(error: unknown): undefined {
 /** Returns the first and the next offset of the partitions whose leaders tell both. */
 export async function knownBorders(client: KafkaClient, partitions: readonly LedPartition[]) {
   const borders = new Map<string, { readonly startOffset: number; readonly endOffset: number }>()
-  const asking = [...groupBy(partitions, ({ leader }) => leader)].map(async ([leader, led]) => {
+  const asking = [...Map.groupBy(partitions, ({ leader }) => leader)].map(async ([leader, led]) => {
     if (leader < 0) return
     const at = (time: number) => knownOffsets(client, led, time, { retryMs: RETRY_MS })
     const both = Promise.all([at(OffsetTime.earliest), at(OffsetTime.latest)])

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
 import { type JobNames, JobStore } from '../jobs/store.ts'
@@ -8,8 +7,8 @@ export class QueryStores {
   #stores = new WeakMap<KafkaClient, Map<JobNames, JobStore>>()
 
   of(client: KafkaClient, kind: JobNames): JobStore {
-    const stores = getOrMake(this.#stores, client, () => new Map<JobNames, JobStore>())
-    return getOrMake(stores, kind, () => new JobStore(kind, client, quietLogger))
+    const stores = this.#stores.getOrInsertComputed(client, () => new Map<JobNames, JobStore>())
+    return stores.getOrInsertComputed(kind, () => new JobStore(kind, client, quietLogger))
   }
 
   forget(): void {

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import { Fetcher, type Take } from '../../client/fetcher.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { IsolationLevel } from '../../client/offsets.ts'
@@ -67,7 +66,7 @@ export async function recordsAt(
   isolation: IsolationLevel = 'read_uncommitted',
 ): Promise<readonly (ReceivedRecord | undefined)[]> {
   // The positions of each partition are sorted downwards, so the last is the next to find.
-  const open = groupBy(
+  const open = Map.groupBy(
     positions.toSorted((one, other) => other.offset - one.offset),
     partitionKey,
   )

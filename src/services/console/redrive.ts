@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import { pushAll } from '../../base/push-all.ts'
 import type { RecordToPublish } from '../../client/publisher.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
@@ -41,7 +40,7 @@ const SENT_LETTERS = 100
  */
 export async function planRedrive(request: ConsoleRequest): Promise<RedrivePlan> {
   const { letters, step } = await nextLetters(request, PLANNED_LETTERS)
-  const byTopic = groupBy(letters, ({ origin }) => origin.topic)
+  const byTopic = Map.groupBy(letters, ({ origin }) => origin.topic)
   return {
     ...step,
     topics: [...byTopic].map(([name, own]) => ({ name, letters: own.length })),
@@ -60,7 +59,7 @@ export async function redrive(request: ActionRequest): Promise<RedriveResult> {
   for (const topic of confirmed) authorizeWriting(request, topic)
   const { letters, step } = await nextLetters(request, SENT_LETTERS)
   await requireShownTopic(request)
-  const byTopic = [...groupBy(letters, ({ origin }) => origin.topic)]
+  const byTopic = [...Map.groupBy(letters, ({ origin }) => origin.topic)]
   request.note({ topics: byTopic.map(([topic]) => topic) })
   const prepared = new Map<Letter, Prepared>()
   for (const [topic, own] of byTopic) {

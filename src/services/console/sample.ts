@@ -1,5 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { ifAvailable } from '../../client/broker-error.ts'
 import { type PartitionLag, partitionLags, progressOfGroups } from '../../client/group-lags.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
@@ -73,7 +71,7 @@ export async function readOffsets(client: KafkaClient, schemasTopic: string): Pr
       { topicId, ends: partitions.map(() => undefined) },
     ]),
   )
-  const asking = [...groupBy(led, ({ leader }) => leader)].map(async ([leader, own]) => {
+  const asking = [...Map.groupBy(led, ({ leader }) => leader)].map(async ([leader, own]) => {
     const questions = own.map(({ topic, partition }) => ({
       topic,
       partition,
@@ -94,9 +92,12 @@ export async function readOffsets(client: KafkaClient, schemasTopic: string): Pr
   const lags = await partitionLags(client, progress, (topic) => topics.get(topic)?.ends ?? [])
   for (const { groupId, topic, partition, endOffset, lag } of lags) {
     if (endOffset === undefined || lag === undefined) continue
-    const reader = getOrMake(groups, `${topics.get(topic)?.topicId} ${topic} ${groupId}`, () => {
-      return { groupId, topic, hasMembers: !empty.has(groupId), lag: 0, done: [] }
-    })
+    const reader = groups.getOrInsertComputed(
+      `${topics.get(topic)?.topicId} ${topic} ${groupId}`,
+      () => {
+        return { groupId, topic, hasMembers: !empty.has(groupId), lag: 0, done: [] }
+      },
+    )
     reader.lag += lag
     // This is not always the offset: a share group may be done with records after its start offset.
     reader.done[partition] = endOffset - lag

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Logger, Timer } from '../../env/env.ts'
 import { refusalFor } from '../refusals.ts'
@@ -73,7 +72,7 @@ export class Sampler {
   }
 
   #samplingOf(client: KafkaClient): Sampling {
-    return getOrMake(this.#all, client, () => {
+    return this.#all.getOrInsertComputed(client, () => {
       return { fork: client.fork(), stuck: new StuckPartitions(), samples: [], askedMs: 0 }
     })
   }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import { describeAnyGroups } from '../../client/group-descriptions.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { byTopic, partitionKey } from '../../client/topic-partition.ts'
@@ -152,7 +151,7 @@ async function findRecords(client: KafkaClient, all: readonly Standstill[], nowM
 /** Notes when members leave the groups whose offsets say nothing. */
 async function countLeaves(client: KafkaClient, all: readonly Standstill[], nowMs: number) {
   const unknown = all.filter(({ latest }) => latest.lag === undefined)
-  const groups = [...groupBy(unknown, ({ latest }) => latest.groupId)].slice(0, MAX_LOOKUPS)
+  const groups = [...Map.groupBy(unknown, ({ latest }) => latest.groupId)].slice(0, MAX_LOOKUPS)
   const asking = groups.map(async ([groupId, standstills]) => {
     const [group] = (await ifKnown(client, describeAnyGroups(client, [groupId]))) ?? []
     if (group === undefined) return

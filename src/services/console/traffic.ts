@@ -1,5 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import type { EndUser } from '../../http/listener-security.ts'
@@ -78,7 +76,7 @@ function waitAlerts(waits: readonly Wait[], verdict: Wait['verdict']): AlertData
   const chosen = waits.filter((each) => each.verdict === verdict)
   // The latest come first, so that abandoned groups do not hide them.
   chosen.sort((one, other) => one.waitedMs - other.waitedMs)
-  return [...groupBy(chosen, ({ groupId }) => groupId)].map(([groupId, own]) => {
+  return [...Map.groupBy(chosen, ({ groupId }) => groupId)].map(([groupId, own]) => {
     const names = own
       .slice(0, NAMED_PARTITIONS)
       .map(
@@ -118,11 +116,11 @@ function stoppedGroups(samples: readonly Omit<Sample, 'written'>[]): AlertData[]
 
 function seeing(user: EndUser, type: ResourceType): (name: string) => boolean {
   const known = new Map<string, boolean>()
-  return (name) => getOrMake(known, name, () => user.may(Operation.DESCRIBE, type, name))
+  return (name) => known.getOrInsertComputed(name, () => user.may(Operation.DESCRIBE, type, name))
 }
 
 function byGroup(groups: Sample['groups']) {
-  return groupBy(groups, ({ groupId }) => groupId)
+  return Map.groupBy(groups, ({ groupId }) => groupId)
 }
 
 function sumOf(groups: Sample['groups'], figure: 'lag' | 'committed'): number {

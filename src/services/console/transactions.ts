@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { OffsetTime, offsetsAt } from '../../client/offsets.ts'
 import { Reader } from '../../client/reader.ts'
@@ -35,7 +34,9 @@ export async function findUncommitted(
   for (const record of ofTransactions) if (!isStable(record)) found.set(record, 'open')
   let unknown = ofTransactions.filter(isStable).sort((one, other) => one.offset - other.offset)
   while (unknown.length > 0) {
-    const firsts = [...groupBy(unknown, partitionKey).values()].flatMap((own) => own.slice(0, 1))
+    const firsts = [...Map.groupBy(unknown, partitionKey).values()].flatMap((own) =>
+      own.slice(0, 1),
+    )
     const { committed, next } = await readFrom(client, firsts)
     const isRead = (record: ReceivedRecord) => record.offset < (next.get(partitionKey(record)) ?? 0)
     for (const record of unknown) {

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import { isObject, type Json, type JsonObject } from '../../base/json/json.ts'
 import { isHarm, type Notice, noticeOf } from '../notices/notice.ts'
 import type { Job } from './job.ts'
@@ -72,7 +71,7 @@ function idOf({ text, occurrence = '' }: Notice): string {
 
 /** Keeps one notice of each kind, so that none hides another's alert, and then harms first. */
 function limited(all: readonly Notice[]): readonly Notice[] {
-  const kept = new Set([...groupBy(all, ({ kind }) => kind).values()].map(([first]) => first))
+  const kept = new Set([...Map.groupBy(all, ({ kind }) => kind).values()].map(([first]) => first))
   let length = 0
   for (const notice of all.toSorted((one, other) => Number(isHarm(other)) - Number(isHarm(one)))) {
     length += JSON.stringify(notice).length

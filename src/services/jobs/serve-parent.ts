@@ -1,5 +1,4 @@
 import { errorText } from '../../base/error-text.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { version } from '../../base/version.ts'
 import type { ClientWorld } from '../../client/dial.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
@@ -76,7 +75,7 @@ export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Wo
       const result = await work(task, {
         client: new KafkaClient({ world, settings, dial: relayed.dial }),
         signal: stopping.signal,
-        mayRead: (topic) => getOrMake(answers, topic, () => mayRead(topic)),
+        mayRead: (topic) => answers.getOrInsertComputed(topic, () => mayRead(topic)),
         refusal,
         onNotice: (listener) => {
           noticed = listener

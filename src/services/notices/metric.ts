@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import type { Notice } from './notice.ts'
 
 /** Returns the metric that counts notices by their kind. The alerts read it. */
@@ -12,7 +11,7 @@ export function noticesMetric(
     help: `Notices in the status of a ${noun}.`,
     samples: all.flatMap(({ name, notices = [] }) =>
       Array.from(
-        groupBy(notices, ({ kind }) => kind),
+        Map.groupBy(notices, ({ kind }) => kind),
         ([kind, own]) => ({
           value: own.length,
           labels: { [noun]: name, kind, severity: own[0]!.severity },

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { groupBy } from '../../base/group-by.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { OffsetTime, offsetsOfLeader } from '../../client/offsets.ts'
 import { type SubscribedGroup, shareStatus } from '../../client/share-status.ts'
@@ -114,10 +113,12 @@ export class LossWatch {
       }))
     })
     this.#partitionCount = questions.length
-    const asking = [...groupBy(questions, ({ leaderId }) => leaderId)].map(async ([id, led]) => {
-      const starts = await offsetsOfLeader(await client.broker(id), led, 'read_uncommitted')
-      for (const one of starts.values()) found.get(one.topic)!.offsets[one.partition] = one.offset
-    })
+    const asking = [...Map.groupBy(questions, ({ leaderId }) => leaderId)].map(
+      async ([id, led]) => {
+        const starts = await offsetsOfLeader(await client.broker(id), led, 'read_uncommitted')
+        for (const one of starts.values()) found.get(one.topic)!.offsets[one.partition] = one.offset
+      },
+    )
     await Promise.all(asking.map((each) => each.catch(this.#failed)))
     return found
   }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { propertyOf } from '../schemas/contract.ts'
 import { schemaNotFound, subjectNotFound, versionNotFound } from '../schemas/registry-error.ts'
 import type { StoredSchema, VersionName } from '../schemas/schema.ts'
@@ -53,7 +52,7 @@ export class Catalog {
     for (const alias of withAliases ? this.#stored.settings.keys() : []) {
       const subject = this.#stored.aliased(alias)
       if (subject !== alias && hasPrefix(alias, prefix)) {
-        getOrMake(aliases, subject, () => []).push(alias)
+        aliases.getOrInsertComputed(subject, () => []).push(alias)
       }
     }
     return this.#stored.subjects

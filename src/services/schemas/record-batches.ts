@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import type { StoredSchema } from './schema.ts'
@@ -35,8 +34,8 @@ export class RecordBatches<Item, Result> {
   add(client: string, schema: StoredSchema, item: Item, size: number): Promise<Result> {
     return new Promise((resolve, reject) => {
       const isFirst = !this.#waiting.has(client)
-      const bySchema = getOrMake(this.#waiting, client, () => new Map())
-      const waiting = getOrMake(bySchema, schema, (): Waiting<Item, Result>[] => [])
+      const bySchema = this.#waiting.getOrInsertComputed(client, () => new Map())
+      const waiting = bySchema.getOrInsertComputed(schema, (): Waiting<Item, Result>[] => [])
       waiting.push({ item, size, resolve, reject })
       if (isFirst) void this.#convertAll(client, bySchema)
     })

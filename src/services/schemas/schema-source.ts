@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import {
   InvalidSchema,
   type Reference,
@@ -59,5 +58,5 @@ export function sourceOf(stored: StoredSchemas, subject: string, schema: Schema)
 }
 
 function textHashOf(schema: Schema): string {
-  return getOrMake(textHashes, schema, () => hashOf(schema.schema))
+  return textHashes.getOrInsertComputed(schema, () => hashOf(schema.schema))
 }

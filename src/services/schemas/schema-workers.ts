@@ -1,5 +1,4 @@
 import { errorText } from '../../base/error-text.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock, StartWorker, Timer, Worker } from '../../env/env.ts'
 import { afterWorkOf } from '../../env/work-limit.ts'
 import { InvalidSchema } from './formats/format.ts'
@@ -102,7 +101,7 @@ export class SchemaWorkers {
         throw tooMany(`${waitingPerClient} schemas of this client`)
       }
       if (this.#waiting >= waiting) throw tooMany(`${waiting} schemas`)
-      const queue = getOrMake(this.#queues, client, () => [])
+      const queue = this.#queues.getOrInsertComputed(client, () => [])
       const size = IN_ORDER.has(kind) ? undefined : sizeOf(given)
       const staysAhead = (each: Task) => size === undefined || (each.size ?? 0) <= size
       queue.splice(queue.findLastIndex(staysAhead) + 1, 0, {

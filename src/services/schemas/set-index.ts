@@ -1,5 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
-
 const NONE: ReadonlySet<never> = new Set()
 
 /** Any number of values for each key, in the order in which they were added. */
@@ -15,7 +13,7 @@ export class SetIndex<Value> {
   }
 
   add(key: string, value: Value): void {
-    getOrMake(this.#sets, key, () => new Set()).add(value)
+    this.#sets.getOrInsertComputed(key, () => new Set()).add(value)
   }
 
   delete(key: string, value: Value): void {

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock } from '../../env/env.ts'
 import { hashOf, type StoredSchema } from './schema.ts'
 
@@ -48,6 +47,6 @@ export class SkippedRecords {
 
   #add(schema: StoredSchema, skip: Omit<Skip, 'untilMs'>): void {
     const untilMs = this.#clock.monotonicMs() + SKIPPED_MS
-    getOrMake(this.#skips, schema, (): Skip[] => []).push({ untilMs, ...skip })
+    this.#skips.getOrInsertComputed(schema, (): Skip[] => []).push({ untilMs, ...skip })
   }
 }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { isObject, type JsonObject, parsedJson } from '../../base/json/json.ts'
 import type { KeyAndValue, LogState } from '../state/state-topic.ts'
 import { ContentIndex } from './content-index.ts'
@@ -257,7 +256,7 @@ export class StoredSchemas implements LogState {
     const contexts = this.#logStartOffset > 0 ? this.#ownContexts : this.#sharingContexts
     if (!this.hasContext(context)) contexts.add(context)
     if (!this.#subjects.has(subject)) this.#sortedSubjects = undefined
-    getOrMake(this.#subjects, subject, () => new SubjectVersions()).add(stored)
+    this.#subjects.getOrInsertComputed(subject, () => new SubjectVersions()).add(stored)
     this.#subjectsByContext.add(context, subject)
     this.#byId.add(`${id}${context}`, stored)
     if (this.isSharing(context)) this.#byId.add(sharedIdKey(id), stored)

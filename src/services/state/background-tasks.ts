@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { LastingFailure } from './lasting-failure.ts'
 
@@ -16,12 +15,11 @@ export class BackgroundTasks {
 
   /** Starts the task unless it is running, and resolves when it ends. Failures are only logged. */
   begin(name: string, run: () => Promise<void>): Promise<void> {
-    const failure = getOrMake(
-      this.#failures,
+    const failure = this.#failures.getOrInsertComputed(
       name,
       () => new LastingFailure(this.#clock, this.#logger, name),
     )
-    return getOrMake(this.#running, name, () =>
+    return this.#running.getOrInsertComputed(name, () =>
       run()
         .then(
           () => failure.succeeded(),

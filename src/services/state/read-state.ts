@@ -1,6 +1,5 @@
 /** Reads a partition of a state topic, usually its only one, up to a known offset. */
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
 import { fetchedBatches, hasGap } from '../../client/fetched-batches.ts'
 import { type FetchedPartition, Fetcher } from '../../client/fetcher.ts'
@@ -128,7 +127,7 @@ export async function* readOwnKeys(
         if (isCommit(batch)) committed.push(open.get(producer)?.flat() ?? [])
         open.delete(producer)
       } else if (!isTransactional(batch, 0)) committed.push(records)
-      else if (records.length > 0) getOrMake(open, producer, () => []).push(records)
+      else if (records.length > 0) open.getOrInsertComputed(producer, () => []).push(records)
     }
     return offset
   }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.ts'
 import { Reader } from '../../client/reader.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../client/received-records.ts'
 import { pause } from '../../env/pause.ts'
@@ -85,7 +84,7 @@ class Run {
       const count = this.#sender.subscription.concurrency * LETTERS_PER_REQUEST
       const some = records.slice(at, at + count)
       const letters = some.flatMap((record) => readDeadLetter(this.#subscription, record) ?? [])
-      const queues = [...groupBy(letters, (letter) => this.#queueOf(letter)).values()]
+      const queues = [...Map.groupBy(letters, (letter) => this.#queueOf(letter)).values()]
       const complete = await Promise.all(queues.map((queue) => this.#sendInOrder(queue)))
       if (complete.includes(false)) return false
       at += some.length

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { loggable } from '../../base/loggable.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Logger } from '../../env/env.ts'
@@ -114,7 +113,7 @@ export class Store {
   /** Queues a status update, which this node sees at once. It replaces one of the same subject. */
   report({ id }: Subscription, subject: string, update: Update): void {
     this.#version++
-    getOrMake(this.#reports, id, () => new Map()).set(subject, update)
+    this.#reports.getOrInsertComputed(id, () => new Map()).set(subject, update)
   }
 
   /** Reports that records will never be delivered. */

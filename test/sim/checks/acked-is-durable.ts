@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import { logOf } from '../history.ts'
 import type { Check } from './check.ts'
 
@@ -8,7 +7,7 @@ export const ackedSurvivesCrashes: Check = {
     'after a crash, the end offset is above all records acknowledged with acks=all and all records read',
   find(history) {
     const found: string[] = []
-    const ends = groupBy(history.ok('latest'), logOf)
+    const ends = Map.groupBy(history.ok('latest'), logOf)
     for (const crash of history.of('crash')) {
       const needed = new Map<string, number>()
       const need = (log: string, end: number) =>

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { Check } from './check.ts'
 import { byRecord } from './share-records.ts'
 
@@ -16,7 +15,7 @@ export const allSettled: Check = {
       if (isDone) settled.add(record)
     }
     const polls = history.ok('poll').filter(({ phase }) => phase === 'final')
-    for (const group of groupBy(history.of('acquire'), ({ group }) => group).keys()) {
+    for (const group of Map.groupBy(history.of('acquire'), ({ group }) => group).keys()) {
       for (const { key, records } of polls) {
         for (const { offset, value } of records) {
           const record = `${group} on ${key} at ${offset}`

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { History } from '../history.ts'
 import type { Check } from './check.ts'
 import { brokenReads } from './register.ts'
@@ -21,9 +20,12 @@ export const committedOffsets: Check = {
 
 function* brokenIn(history: History, era: number): Iterable<[string, string[]]> {
   const commits = history.of('commit').filter((commit) => commit.era <= era)
-  const byRegister = groupBy(commits, ({ group, key }) => `${group} on ${key}`)
+  const byRegister = Map.groupBy(commits, ({ group, key }) => `${group} on ${key}`)
   const reads = history.ok('committed').filter((read) => read.era === era)
-  for (const [register, ofRegister] of groupBy(reads, ({ group, key }) => `${group} on ${key}`)) {
+  for (const [register, ofRegister] of Map.groupBy(
+    reads,
+    ({ group, key }) => `${group} on ${key}`,
+  )) {
     const writes = (byRegister.get(register) ?? []).map((commit) => ({
       ...commit,
       value: String(commit.offset),

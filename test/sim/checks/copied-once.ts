@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { History } from '../history.ts'
 import type { Check } from './check.ts'
 
@@ -12,7 +11,7 @@ export const copiedOnce: Check = {
     const found: string[] = []
     if (history.of('transaction').length === 0) return found
     const records = finalCommitted(history)
-    const copies = groupBy(records, ({ value }) => COPY.exec(value)?.[1] ?? '')
+    const copies = Map.groupBy(records, ({ value }) => COPY.exec(value)?.[1] ?? '')
     const ends = new Map(history.ok('committed').map(({ key, offset }) => [key, offset]))
     for (const { key, offset, value } of records) {
       const end = ends.get(key)

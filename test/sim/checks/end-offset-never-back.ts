@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import { logOf } from '../history.ts'
 import type { Check } from './check.ts'
 import { decreases } from './decreases.ts'
@@ -9,8 +8,8 @@ export const latestNeverBack: Check = {
   find(history) {
     const found: string[] = []
     const durable = history.ok('send').filter((send) => send.acks === -1)
-    const sends = groupBy(durable, logOf)
-    for (const [log, looks] of groupBy(history.ok('latest'), logOf)) {
+    const sends = Map.groupBy(durable, logOf)
+    for (const [log, looks] of Map.groupBy(history.ok('latest'), logOf)) {
       for (const { operation, highest } of decreases(looks, ({ offset }) => offset)) {
         found.push(`${log}: ${operation.offset} in operation ${operation.index} after ${highest}`)
       }

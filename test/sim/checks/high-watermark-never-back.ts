@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import { logOf } from '../history.ts'
 import type { Check } from './check.ts'
 import { decreases } from './decreases.ts'
@@ -7,7 +6,7 @@ export const highWatermarkNeverBack: Check = {
   name: 'high-watermark-never-back',
   promise: 'the high watermark never decreases',
   find(history) {
-    return [...groupBy(history.ok('poll'), logOf)].flatMap(([log, polls]) =>
+    return [...Map.groupBy(history.ok('poll'), logOf)].flatMap(([log, polls]) =>
       decreases(polls, ({ highWatermark }) => highWatermark).map(
         ({ operation: { highWatermark, index }, highest }) =>
           `${log}: ${highWatermark} in poll ${index} after ${highest}`,

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { Check } from './check.ts'
 import { finalLogs, runsOf } from './transaction-runs.ts'
 
@@ -8,7 +7,7 @@ export const lastStableOffset: Check = {
     'the last stable offset is the high watermark, or the first offset of the earliest transaction without a marker below it',
   find(history) {
     const found: string[] = []
-    const runs = groupBy(runsOf(history), ({ key }) => key)
+    const runs = Map.groupBy(runsOf(history), ({ key }) => key)
     const logs = finalLogs(history)
     const lastEra = Math.max(0, ...history.operations.map(({ era }) => era))
     const highest = new Map<string, number>()

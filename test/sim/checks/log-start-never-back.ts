@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import { type Bound, type DeleteRecords, logOf, type Poll } from '../history.ts'
 import type { Check } from './check.ts'
 import { decreases } from './decreases.ts'
@@ -8,7 +7,7 @@ export const logStartNeverBack: Check = {
   promise: 'the log start offset never decreases, and deleted records stay deleted',
   find(history) {
     const looks = history.ok('poll', 'earliest', 'deleteRecords')
-    return [...groupBy(looks, logOf)].flatMap(([log, ofLog]) =>
+    return [...Map.groupBy(looks, logOf)].flatMap(([log, ofLog]) =>
       decreases(ofLog, startIn)
         .filter(({ operation }) => operation.action !== 'deleteRecords')
         .map(({ operation, highest }) => {

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { Check } from './check.ts'
 
 export const nothingSkipped: Check = {
@@ -8,8 +7,8 @@ export const nothingSkipped: Check = {
     const found: string[] = []
     // A declared loss may remove records, whose offsets are then used again.
     if (history.operations.some(({ era }) => era > 0)) return found
-    const processes = groupBy(history.ok('own'), ({ group }) => group)
-    const polls = groupBy(history.ok('poll'), ({ key }) => key)
+    const processes = Map.groupBy(history.ok('own'), ({ group }) => group)
+    const polls = Map.groupBy(history.ok('poll'), ({ key }) => key)
     const committed = new Map(
       history.ok('committed').map(({ group, key, offset }) => [`${group} ${key}`, offset]),
     )

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { History } from '../history.ts'
 import type { Check } from './check.ts'
 
@@ -7,7 +6,7 @@ export const oneOwner: Check = {
   promise: 'a partition has one owner in each generation, and in a consumer group at any time',
   find(history) {
     const found: string[] = []
-    const generations = groupBy(
+    const generations = Map.groupBy(
       history.ok('own'),
       // After a declared loss, a group may reuse generation numbers.
       ({ group, generation, era }) => `${group} ${generation} in era ${era}`,
@@ -34,13 +33,13 @@ export const oneOwner: Check = {
  */
 function ownedAtOnce(history: History): string[] {
   const owns = history.ok('own').filter(({ protocol }) => protocol === 'consumer')
-  const spans = [...groupBy(owns, ({ process }) => process).values()].flatMap((own) =>
+  const spans = [...Map.groupBy(owns, ({ process }) => process).values()].flatMap((own) =>
     own.flatMap(({ group, keys, member, endedAtMs: fromMs }, index) => {
       const untilMs = own[index + 1]?.invokedAtMs ?? fromMs
       return keys.map((key) => ({ key: `${key} of ${group}`, member, fromMs, untilMs }))
     }),
   )
-  return [...groupBy(spans, ({ key }) => key)].flatMap(([key, all]) =>
+  return [...Map.groupBy(spans, ({ key }) => key)].flatMap(([key, all]) =>
     all.flatMap(({ member, fromMs, untilMs }) => {
       const other = all.find(
         (span) =>

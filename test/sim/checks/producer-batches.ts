@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { History, SeenBatch } from '../history.ts'
 
 /**
@@ -17,7 +16,7 @@ export function batchesByProducer(history: History): Map<string, SeenBatch[]> {
     }
   }
   const inOrder = [...seen.values()].sort((a, b) => a.baseOffset - b.baseOffset)
-  return groupBy(
+  return Map.groupBy(
     inOrder,
     ({ key, producerId, producerEpoch }) => `${key}, producer ${producerId} epoch ${producerEpoch}`,
   )

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { Check } from './check.ts'
 
 export const healed: Check = {
@@ -7,7 +6,7 @@ export const healed: Check = {
     'after the faults, every partition is readable and its last stable offset is the high watermark',
   find(history) {
     const found: string[] = []
-    const polls = groupBy(
+    const polls = Map.groupBy(
       history.ok('poll').filter(({ phase }) => phase === 'final'),
       ({ key }) => key,
     )

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { Check } from './check.ts'
 import { brokenReads, type RegisterWrite } from './register.ts'
 
@@ -9,8 +8,8 @@ export const topicsAreRegisters: Check = {
   promise: 'a topic exists from its creation to its deletion, with the same id',
   find(history) {
     const found: string[] = []
-    const changes = groupBy(history.of('createTopic', 'deleteTopic'), ({ topic }) => topic)
-    for (const [topic, looks] of groupBy(history.ok('seeTopic'), ({ topic }) => topic)) {
+    const changes = Map.groupBy(history.of('createTopic', 'deleteTopic'), ({ topic }) => topic)
+    for (const [topic, looks] of Map.groupBy(history.ok('seeTopic'), ({ topic }) => topic)) {
       const writes = (changes.get(topic) ?? []).flatMap((change): RegisterWrite[] => {
         if (change.action === 'deleteTopic') return [{ ...change, value: NONE }]
         if (change.topicId !== undefined) return [{ ...change, value: change.topicId }]

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { History, Key, SeenBatch } from '../history.ts'
 
 /** The part of a transaction in one partition, as found in the final reading. */
@@ -16,7 +15,7 @@ export interface Run {
 export function finalLogs(history: History): Map<Key, SeenBatch[]> {
   const logs = new Map<Key, SeenBatch[]>()
   const polls = history.ok('poll').filter(({ phase }) => phase === 'final')
-  for (const [key, ofKey] of groupBy(polls, ({ key }) => key)) {
+  for (const [key, ofKey] of Map.groupBy(polls, ({ key }) => key)) {
     const byOffset = new Map<number, SeenBatch>()
     for (const { batches, isolation } of ofKey) {
       if (isolation === 'committed') continue

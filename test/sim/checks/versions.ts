@@ -1,4 +1,3 @@
-import { groupBy } from '../../../src/base/group-by.ts'
 import { type History, type Key, logOf } from '../history.ts'
 
 /** A value at an offset, and the operation that reported it. */
@@ -30,7 +29,7 @@ function versionsOf(history: History): Version[] {
 }
 
 export function versionsByLog(history: History): Map<string, Version[]> {
-  return groupBy(versionsOf(history), logOf)
+  return Map.groupBy(versionsOf(history), logOf)
 }
 
 /** Values returned by any poll, by partition. */

@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../src/config/keys/row.ts'
 import { FILE_FAULTS, type FileFault, IS_WHOLE_MATRIX } from '../../file-faults.ts'
 import type { World } from '../../sim/world.ts'
@@ -33,7 +32,7 @@ function nameOf(key: string): string {
 
 const baseOffsetOf = (key: string) => Number.parseInt(key.split('/').at(-1)!, 10)
 
-const kinds = groupBy([...scene.objects.keys()].sort(), (key) =>
+const kinds = Map.groupBy([...scene.objects.keys()].sort(), (key) =>
   nameOf(key).replace(/\d+(\.\w+)$/, '*$1'),
 )
 const PLACES: Record<FileFault, number[]> = {

@@ -1,6 +1,5 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../../src/config/internal-topics.ts'
 import type { DiskImage } from '../../../src/env/memory/disk-image.ts'
 import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../../src/records/batch.ts'
@@ -49,7 +48,7 @@ export function damagesOf(image: DiskImage, earlier: DiskImage): Damage[] {
   // These topics differ from others only in their segments.
   const isRepeated = (path: string) =>
     /(trimmed|uploaded|keyed)-0.\d+\.(index|timeindex|snapshot)/.test(path)
-  const groups = groupBy(
+  const groups = Map.groupBy(
     wanted.filter((path) => !isRepeated(path)),
     (path) => `${dirname(path)} ${kindOf(path)}`,
   )
@@ -134,5 +133,7 @@ export function sampleOf<Case extends Damage>(all: readonly Case[]): readonly Ca
   if (IS_WHOLE_MATRIX) return all
   const keyOf = ({ kind, fault }: Case) =>
     `${kind} ${kind === '*.log' ? fault : fault.split(' ')[0]}`
-  return [...groupBy(all, keyOf).values()].map((group, index) => group[(index * 7) % group.length]!)
+  return [...Map.groupBy(all, keyOf).values()].map(
+    (group, index) => group[(index * 7) % group.length]!,
+  )
 }

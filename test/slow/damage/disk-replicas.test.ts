@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { until } from '../../../compat-tests/servers/until.ts'
-import { groupBy } from '../../../src/base/group-by.ts'
 import type { EmbeddedNode } from '../../../src/embed/contract/contract.ts'
 import { startCluster } from '../../../src/embed/index.ts'
 import type { DiskImage } from '../../../src/env/memory/disk-image.ts'
@@ -126,7 +125,7 @@ function nextRound(image: DiskImage, tried: Set<string>, round: number): Damage[
   const all = damagesOf(image, earlier)
   const isNew = (damage: Damage) => !tried.has(nameOf(damage) ?? '') && nameOf(damage) !== undefined
   const chosen: Damage[] = []
-  for (const own of groupBy(all.filter(topicOf), topicOf).values()) {
+  for (const own of Map.groupBy(all.filter(topicOf), topicOf).values()) {
     const fresh = own.filter(isNew)
     const damage = fresh[(round * 31 + chosen.length * 17) % fresh.length]
     if (damage !== undefined) tried.add(nameOf(damage)!)

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { randomUuid } from '#protocol'
-import { groupBy } from '../../../src/base/group-by.ts'
 import { createPartitions, createTopic } from '../../../src/client/topics.ts'
 import { clusterNodes, clusterSettings } from '../../../src/config/cluster-nodes.ts'
 import { reservedPorts } from '../../../src/env/free-ports.ts'
@@ -168,7 +167,7 @@ describe('subscribers', { timeout: 240_000 }, () => {
     for (const streams of [[steady], moving]) {
       const got = () => streams.flatMap(({ records }) => records.map(({ data }) => data))
       await eventually(() => lacks(got().map(placeOf))).toEqual([])
-      for (const records of groupBy(got(), ({ partition }) => partition).values()) {
+      for (const records of Map.groupBy(got(), ({ partition }) => partition).values()) {
         const offsets = records.map(({ offset }) => offset)
         expect(offsets).toEqual([...new Set(offsets)].sort((a, b) => a - b))
       }
@@ -176,7 +175,7 @@ describe('subscribers', { timeout: 240_000 }, () => {
     expect(steady.noticed('gap')).toEqual([])
     await eventually(() => lacks(worked.map(placeOf))).toEqual([])
     // A record may come again, but never after a later one of its key.
-    for (const records of groupBy(worked, ({ key }) => key).values()) {
+    for (const records of Map.groupBy(worked, ({ key }) => key).values()) {
       const offsets = records.map(({ offset }) => offset)
       expect(offsets).toEqual(offsets.toSorted((a, b) => a - b))
     }

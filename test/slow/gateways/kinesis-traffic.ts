@@ -1,5 +1,4 @@
 import { expect } from 'vitest'
-import { groupBy } from '../../../src/base/group-by.ts'
 import {
   type Api,
   isInRange,
@@ -70,7 +69,7 @@ export class Traffic {
     const numbers = (records: readonly ReadRecord[]) =>
       records.map((each) => each.SequenceNumber).sort()
     expect(numbers(this.#followed)).toEqual(numbers(stored))
-    for (const own of groupBy(
+    for (const own of Map.groupBy(
       this.#followed.filter(isAcknowledged),
       (each) => each.PartitionKey,
     ).values()) {

@@ -4,7 +4,6 @@ import {
   type ApiVersionsResponseDraft,
   ErrorCode,
 } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { ReleaseFacts } from '../../../config/like/facts.ts'
 import { SOFTWARE_OF_SERVICES } from '../../../security/principal.ts'
@@ -49,7 +48,7 @@ export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'
       context.caller.software = { name, version }
     }
     const release = releaseFor(context)
-    const apiKeys = getOrMake(release ? keptOfRelease : kept, config, () =>
+    const apiKeys = (release ? keptOfRelease : kept).getOrInsertComputed(config, () =>
       advertised(enabledApis(table(), config), config.get('ottla.old.clients.enable'), release),
     )
     const { levels, epoch } = context.broker.controller.finalizedFeatures()

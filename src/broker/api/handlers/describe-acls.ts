@@ -1,5 +1,4 @@
 import { type DescribeAclsResponseDraft, ErrorCode, KafkaError } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type AclFilter, passes } from '../../../security/acls/acl.ts'
 import { requireKnown } from '../../controller/acls.ts'
 import type { AclImage } from '../../metadata/image.ts'
@@ -37,7 +36,7 @@ function byResource(acls: Iterable<AclImage>, filter: AclFilter): Resource[] {
     const { principal, host, operation, permissionType } = acl
     const key = `${resourceType}/${patternType}/${resourceName}`
     const create = () => ({ resourceType, resourceName, patternType, acls: [] })
-    const { acls: ofResource } = getOrMake(resources, key, create)
+    const { acls: ofResource } = resources.getOrInsertComputed(key, create)
     ofResource.push({ principal, host, operation, permissionType })
   }
   return [...resources.values()]

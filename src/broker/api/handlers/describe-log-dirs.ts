@@ -5,7 +5,6 @@ import {
   ErrorCode,
 } from '#protocol'
 import { gatherByKey } from '../../../base/gathered.ts'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Partition } from '../../replica/partition.ts'
 import type { HostingDirectory } from '../../replica/replica-manager.ts'
 import type { Handler } from '../request-context.ts'
@@ -45,7 +44,7 @@ function topicsIn(
 ): DescribeLogDirsResponseTopicDraft[] {
   const topics = new Map<string, DescribeLogDirsResponsePartitionDraft[]>()
   const add = (topic: string, described: DescribeLogDirsResponsePartitionDraft) =>
-    getOrMake(topics, topic, () => []).push(described)
+    topics.getOrInsertComputed(topic, () => []).push(described)
   for (const { topic, index, log, highWatermark } of partitions.filter(isWanted)) {
     add(topic, {
       partitionIndex: index,

@@ -1,5 +1,4 @@
 import { type DescribeUserScramCredentialsResponseDraft, ErrorCode } from '#protocol'
-import { groupBy } from '../../../base/group-by.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
@@ -13,7 +12,7 @@ export const describeUserScramCredentials: Handler<'DescribeUserScramCredentials
   request,
 ) => {
   const { scramCredentials } = context.broker.metadata.current
-  const byUser = groupBy(scramCredentials.values(), ({ name }) => name)
+  const byUser = Map.groupBy(scramCredentials.values(), ({ name }) => name)
   const requested = new Set<string>()
   const requestedTwice = new Set<string>()
   for (const { name } of request.users ?? [])

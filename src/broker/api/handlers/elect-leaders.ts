@@ -1,5 +1,4 @@
 import { type ElectLeadersResponseDraft, ErrorCode, errorName, KafkaError } from '#protocol'
-import { groupBy } from '../../../base/group-by.ts'
 import { type Election, ElectionType } from '../../controller/elect-leaders.ts'
 import { refusalOfTimeout } from '../departs-for.ts'
 import type { Handler } from '../request-context.ts'
@@ -32,7 +31,7 @@ export const electLeaders: Handler<'ElectLeaders'> = async (context, request) =>
 }
 
 function byTopic(elections: readonly Election[]): ResultDraft[] {
-  return [...groupBy(elections, ({ topic }) => topic)].map(([topic, ofTopic]) => ({
+  return [...Map.groupBy(elections, ({ topic }) => topic)].map(([topic, ofTopic]) => ({
     topic,
     partitionResult: ofTopic.map(({ partitionIndex: partitionId, error }) => ({
       partitionId,

@@ -5,7 +5,6 @@ import {
   type ListOffsetsRequestPartition,
   type ListOffsetsResponsePartitionResponseDraft as PartitionResponse,
 } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { within } from '../../../env/pause.ts'
 import { readerName } from '../../replica/backlog/reader-starts.ts'
 import {
@@ -172,7 +171,7 @@ function partitionsNamedTwice(request: ListOffsetsRequest): Set<ListOffsetsReque
   const firstOfTopics = new Map<string, Map<number, ListOffsetsRequestPartition>>()
   const twice = new Set<ListOffsetsRequestPartition>()
   for (const { name, partitions } of request.topics) {
-    const first = getOrMake(firstOfTopics, name, () => new Map())
+    const first = firstOfTopics.getOrInsertComputed(name, () => new Map())
     for (const partition of partitions) {
       const earlier = first.get(partition.partitionIndex)
       if (earlier === undefined) first.set(partition.partitionIndex, partition)

@@ -6,7 +6,6 @@ import {
   type MetadataResponseDraft,
   ZERO_UUID,
 } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { within } from '../../../env/pause.ts'
 import { MAX_CHANGES_PER_REQUEST } from '../../controller/limits.ts'
 import type { ClusterImage } from '../../metadata/image.ts'
@@ -138,9 +137,9 @@ function allTopics(context: RequestContext, request: MetadataRequest): MetadataR
   const operations = topicOperations(context, request)
   // All versions share the same object; the writer skips fields that a version does not have.
   const key = `${viewOf(context)}/${advertised.host}:${advertised.port}/${operations}/${clusterOperations(context, request)}`
-  const responses = getOrMake(responsesOfImages, image, () => new Map())
+  const responses = responsesOfImages.getOrInsertComputed(image, () => new Map())
   if (responses.size > MAX_RESPONSES_OF_IMAGE) responses.clear()
-  return getOrMake(responses, key, () => {
+  return responses.getOrInsertComputed(key, () => {
     const topics = [...image.topicsByName.values()].map(topicDescriber(context, operations))
     return keepEncodings(reply(context, request, topics))
   })

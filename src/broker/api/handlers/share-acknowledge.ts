@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError, type ShareAcknowledgeResponseDraft } from '#protocol'
-import { groupBy } from '../../../base/group-by.ts'
 import { departsFor } from '../departs-for.ts'
 import { LeaderHints, NO_HINT } from '../leader-hints.ts'
 import { faultById } from '../partition-faults.ts'
@@ -33,7 +32,7 @@ export const shareAcknowledge: Handler<'ShareAcknowledge'> = async (
       faultOf: (id) => faultById(context, id),
     })
     const hints = new LeaderHints(context)
-    const byTopic = groupBy(acknowledged, ({ topicId }) => topicId)
+    const byTopic = Map.groupBy(acknowledged, ({ topicId }) => topicId)
     const responses = [...byTopic].map(([topicId, partitions]) => ({
       topicId,
       partitions: partitions.map(({ partition, errorCode, errorMessage }) => {

@@ -5,7 +5,6 @@ import {
   type ShareFetchResponseDraft,
   type ShareFetchResponsePartitionDataDraft,
 } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { Operation } from '../../../security/acls/acl.ts'
 import type { AcquiredRange } from '../../share/delivery.ts'
 import type { FetchResponse } from '../../share/share-partition-manager.ts'
@@ -157,7 +156,7 @@ function partitionResponses(
 ): Pick<ShareFetchResponseDraft, 'responses' | 'nodeEndpoints'> {
   const topics = new Map<string, Map<number, PartitionDraft>>()
   const put = (topicId: string, partitionIndex: number, draft: Partial<PartitionDraft>) => {
-    const partitions = getOrMake(topics, topicId, () => new Map())
+    const partitions = topics.getOrInsertComputed(topicId, () => new Map())
     const known = partitions.get(partitionIndex) ?? { ...NOTHING, partitionIndex }
     partitions.set(partitionIndex, { ...known, ...draft })
   }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import type { Assignment } from '../assignment.ts'
 import { heldBy, intersection, NOTHING_ASSIGNED } from '../assignment.ts'
@@ -196,7 +195,7 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
   #rememberFacts(member: ConsumerMember): void {
     const { memberId, facts } = member
     if (facts.instanceId !== null) this.#staticIds.set(facts.instanceId, memberId)
-    const shared = getOrMake(this.#subscriptions, subscriptionKey(facts), () => ({
+    const shared = this.#subscriptions.getOrInsertComputed(subscriptionKey(facts), () => ({
       it: subscriptionOf(facts),
       members: 0,
     }))
@@ -231,7 +230,7 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
 
   #own(memberId: string, assignment: Assignment): void {
     for (const [topicId, partitions] of assignment) {
-      const owners = getOrMake(this.#owners, topicId, () => new Map())
+      const owners = this.#owners.getOrInsertComputed(topicId, () => new Map())
       for (const partition of partitions) owners.set(partition, memberId)
     }
   }

@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import { RecentValues } from '../../../base/recent-values.ts'
 import type { Clock } from '../../../env/env.ts'
@@ -62,7 +61,7 @@ export class TopicPatterns {
     use: (resolved: ResolvedPattern) => Result | Promise<Result>,
   ): Promise<Result> {
     if (regex.length > MAX_PATTERN_LENGTH) throw invalid('', 'it is too long')
-    const { topics, version } = await getOrMake(this.#running, regex, () =>
+    const { topics, version } = await this.#running.getOrInsertComputed(regex, () =>
       this.#match(regex).finally(() => this.#running.delete(regex)),
     )
     return this.#steps.run(() =>

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type Assignment, sortPartitions } from '../assignment.ts'
 import type { AssignorMember, Targets } from '../assignor.ts'
 import { subscribersByTopic } from '../subscribers.ts'
@@ -55,7 +54,7 @@ class Share {
   }
 
   #put(topicId: string, partition: number): void {
-    getOrMake(this.#partitions, topicId, () => []).push(partition)
+    this.#partitions.getOrInsertComputed(topicId, () => []).push(partition)
     this.size++
   }
 
@@ -197,7 +196,7 @@ function ownersByTopic(shares: readonly Share[]): Map<string, Set<Share>> {
   const owners = new Map<string, Set<Share>>()
   for (const share of shares) {
     for (const topicId of share.topics()) {
-      getOrMake(owners, topicId, () => new Set()).add(share)
+      owners.getOrInsertComputed(topicId, () => new Set()).add(share)
     }
   }
   return owners

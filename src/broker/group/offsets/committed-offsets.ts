@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { CommittedOffset } from '../group-records.ts'
 
 export type PartitionOffsets = ReadonlyMap<number, CommittedOffset>
@@ -29,8 +28,8 @@ export class CommittedOffsets {
     partition: number,
     committed: CommittedOffset,
   ): CommittedOffset | undefined {
-    const topics = getOrMake(this.#groups, groupId, () => new Map())
-    const partitions = getOrMake(topics, topic, () => new Map())
+    const topics = this.#groups.getOrInsertComputed(groupId, () => new Map())
+    const partitions = topics.getOrInsertComputed(topic, () => new Map())
     const before = partitions.get(partition)
     partitions.set(partition, committed)
     return before

@@ -1,5 +1,4 @@
 import { ZERO_UUID } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { TransactionalProducer } from '../../coordinator/partition-store.ts'
 import type { CommittedOffset, OffsetRecord } from '../group-records.ts'
 import { bytesOfOffset, type OffsetMemory } from './offset-memory.ts'
@@ -47,7 +46,7 @@ export class PendingOffsets {
     record: OffsetRecord,
     committed: CommittedOffset,
   ): void {
-    const offsets = getOrMake(this.#byProducer, producerId, () => new Map())
+    const offsets = this.#byProducer.getOrInsertComputed(producerId, () => new Map())
     const key = keyOf(record.groupId, record.topic, record.partition)
     const before = offsets.get(key)
     if (before === undefined) this.#count(record.groupId, key, 1)
@@ -124,7 +123,7 @@ export class PendingOffsets {
   }
 
   #count(groupId: string, key: string, change: 1 | -1): void {
-    const counts = getOrMake(this.#counts, groupId, () => new Map())
+    const counts = this.#counts.getOrInsertComputed(groupId, () => new Map())
     const count = (counts.get(key) ?? 0) + change
     if (count > 0) counts.set(key, count)
     else counts.delete(key)

@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Clock } from '../../../env/env.ts'
 import { eachInChunks } from '../../../env/time-budget.ts'
 import type { CoordinatorTopic } from '../../coordinator/coordinator-topic.ts'
@@ -174,7 +173,7 @@ export class ShareGroups {
     const { clock, groups, persister, metadata } = this.#options
     const set = new Map<string, StatefulTopic & { readonly partitions: number[] }>()
     for (const { topicId, topicName, partition } of starts) {
-      const topic = getOrMake(set, topicId, () => ({ topicId, topicName, partitions: [] }))
+      const topic = set.getOrInsertComputed(topicId, () => ({ topicId, topicName, partitions: [] }))
       topic.partitions.push(partition)
     }
     const change = (known: readonly StatefulTopic[]) => {

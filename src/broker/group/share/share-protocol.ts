@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { type Assignment, isSame } from '../assignment.ts'
@@ -276,7 +275,7 @@ function targetsOf(
   const kinds = new Map<string, ReadonlySet<string>>()
   const assignorMembers = [...members].map(
     ([memberId, { subscribedTopicNames }]): AssignorMember => {
-      const topicIds = getOrMake(kinds, JSON.stringify(subscribedTopicNames), () => {
+      const topicIds = kinds.getOrInsertComputed(JSON.stringify(subscribedTopicNames), () => {
         const ids = subscribedTopicNames.flatMap((name) => topicsByName.get(name)?.topicId ?? [])
         for (const id of ids) {
           const count = readableIn(stateful.get(id))

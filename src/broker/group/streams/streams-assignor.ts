@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type Assignment, isSame, sortPartitions } from '../assignment.ts'
 import type { Targets } from '../assignor.ts'
 import { roleOf, subtopologyOf, taskKey, taskName } from './streams-tasks.ts'
@@ -111,12 +110,14 @@ class WorkerPool {
   #remember(worker: Worker): void {
     const { host } = worker
     for (const { subtopologyId, partition, offset } of worker.member.taskOffsets ?? []) {
-      getOrMake(this.#reports, taskName(subtopologyId, partition), () => []).push({ host, offset })
+      this.#reports
+        .getOrInsertComputed(taskName(subtopologyId, partition), () => [])
+        .push({ host, offset })
     }
     for (const [key, partitions] of worker.member.assigned) {
       const holders = this.#before[roleOf(key) === 'active' ? 'active' : 'standby']
       for (const partition of partitions) {
-        getOrMake(holders, taskName(subtopologyOf(key), partition), () => []).push(worker)
+        holders.getOrInsertComputed(taskName(subtopologyOf(key), partition), () => []).push(worker)
       }
     }
   }
@@ -194,7 +195,7 @@ function canTake({ host }: Worker, { name }: Task): boolean {
 }
 
 function give(worker: Worker, role: Role, task: Task, quota: Quota): void {
-  getOrMake(worker.tasks, taskKey(role, task.subtopologyId), () => []).push(task.partition)
+  worker.tasks.getOrInsertComputed(taskKey(role, task.subtopologyId), () => []).push(task.partition)
   worker.host.tasks.add(task.name)
   worker.count++
   quota.took(worker)

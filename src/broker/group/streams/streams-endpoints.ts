@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import type { StreamsCurrent, StreamsMemberFacts, Topology } from './streams-records.ts'
 import type { EndpointPartitions, TopicPartitions } from './streams-requests.ts'
@@ -25,7 +24,7 @@ export function endpointsOf(
     const { activeTasks, standbyTasks } = tasksByRole(current.assigned)
     return [{ endpoint, active: read(activeTasks), standby: read(standbyTasks) }]
   })
-  const ofProcesses = groupBy(ofThreads, ({ endpoint: { host, port } }) => `${host}:${port}`)
+  const ofProcesses = Map.groupBy(ofThreads, ({ endpoint: { host, port } }) => `${host}:${port}`)
   return [...ofProcesses.values()].map((parts) => ({
     endpoint: parts[0]!.endpoint,
     active: merged(parts.flatMap(({ active }) => active)),
@@ -49,7 +48,7 @@ function partitionsRead(
 }
 
 function merged(parts: readonly TopicPartitions[]): TopicPartitions[] {
-  return [...groupBy(parts, ({ topic }) => topic)].map(([topic, same]) => ({
+  return [...Map.groupBy(parts, ({ topic }) => topic)].map(([topic, same]) => ({
     topic,
     partitions: same.flatMap(({ partitions }) => partitions),
   }))

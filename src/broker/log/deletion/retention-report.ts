@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Env, Timer } from '../../../env/env.ts'
 
 /** The wait for the other partitions of the same run of retention. */
@@ -36,7 +35,7 @@ export class RetentionReport {
   add(log: TrimmedLog, from: number, to: number, keys: Iterable<RetentionKey>): void {
     if (to <= from) return
     const { clock } = this.#env
-    const { reasons, ranges } = getOrMake(this.#topics, log.topic, () => {
+    const { reasons, ranges } = this.#topics.getOrInsertComputed(log.topic, () => {
       return { reasons: new Set<string>(), ranges: new Map() }
     })
     for (const key of keys) reasons.add(`${key}=${log.config[key]}`)

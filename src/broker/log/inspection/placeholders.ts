@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import type { Disk } from '../../../env/env.ts'
 import { baseOffsetOf, stampOffset } from '../../../records/batch.ts'
 import { buildEmptyBatch } from '../../../records/build.ts'
@@ -43,7 +42,7 @@ export async function writePlaceholders(
     bases.findLast((base) => base <= offset && offset - base < MAX_OFFSETS) ?? offset
   for (const [offset, batch] of batches) stampOffset(batch, offset, epochs.epochAt(offset))
   const inOrder = [...batches].sort(([a], [b]) => a - b)
-  for (const [baseOffset, own] of groupBy(inOrder, ([offset]) => baseOf(offset))) {
+  for (const [baseOffset, own] of Map.groupBy(inOrder, ([offset]) => baseOf(offset))) {
     const parts = await partsWith(disk, `${path}/${fileName(baseOffset, '.log')}`, own)
     await rewriteSegment({ ...options, directory: path, baseOffset }, parts)
   }

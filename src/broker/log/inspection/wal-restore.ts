@@ -1,5 +1,4 @@
 import { basename } from 'node:path'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Disk } from '../../../env/env.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
@@ -224,7 +223,7 @@ async function insert(
 
 function bySegment(fillings: readonly HoleWriter[]): Map<number, HoleWriter[]> {
   const groups = new Map<number, HoleWriter[]>()
-  for (const each of fillings) getOrMake(groups, each.hole.baseOffset, () => []).push(each)
+  for (const each of fillings) groups.getOrInsertComputed(each.hole.baseOffset, () => []).push(each)
   return groups
 }
 

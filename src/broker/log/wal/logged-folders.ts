@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Disk } from '../../../env/env.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
@@ -48,7 +47,11 @@ export class LoggedFolders {
     this.isDamaged ||= entries === undefined
     for (const { topicId, partition, batches } of entries ?? []) {
       const key = keyOfPartition(topicId, partition)
-      const logged = getOrMake(this.offsets, key, () => ({ key, runs: [], endBehindDamage: 0 }))
+      const logged = this.offsets.getOrInsertComputed(key, () => ({
+        key,
+        runs: [],
+        endBehindDamage: 0,
+      }))
       for (const batch of batchesOf(batches)) {
         const to = lastOffsetOf(batch, 0) + 1
         addRun(logged.runs, { from: baseOffsetOf(batch, 0), to })

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { SerialQueue } from '../../../base/serial-queue.ts'
 import type { Disk } from '../../../env/env.ts'
 import { allDone } from '../all-done.ts'
@@ -48,7 +47,10 @@ export class Revocations {
 
   /** Revokes the entries of one log below `position`. `store` must follow. */
   add(salt: Buffer, key: string, position: number): void {
-    const revoked = getOrMake(this.#bySalt, salt.toString('hex'), () => new Map<string, number>())
+    const revoked = this.#bySalt.getOrInsertComputed(
+      salt.toString('hex'),
+      () => new Map<string, number>(),
+    )
     revoked.set(key, Math.max(position, revoked.get(key) ?? 0))
   }
 

@@ -6,7 +6,6 @@ import {
   KafkaError,
   requireAccepted,
 } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type Clock, NetworkError } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import type { MetadataView } from '../../metadata/image.ts'
@@ -133,9 +132,9 @@ export class Backlogs {
       if (own !== undefined) {
         highWatermarks[row] = own.highWatermark
         if (offsets[row]! >= own.highWatermark) timestampsMs[row] = NOTHING_UNREAD
-        else getOrMake(behind, own, () => []).push(row)
+        else behind.getOrInsertComputed(own, () => []).push(row)
       } else if (leaderId !== -1 && leaderId !== brokerId) {
-        getOrMake(elsewhere, leaderId, () => []).push(row)
+        elsewhere.getOrInsertComputed(leaderId, () => []).push(row)
       }
     }
     return { offsets, highWatermarks, timestampsMs, areExact, behind, elsewhere }

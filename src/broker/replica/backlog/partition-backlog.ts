@@ -1,5 +1,4 @@
 import { KafkaError } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { TopicConfig } from '../../../config/topic-config.ts'
 import type { Clock } from '../../../env/env.ts'
 import type { Partition } from '../partition.ts'
@@ -102,7 +101,10 @@ export class PartitionBacklog {
     let largest = Number.NEGATIVE_INFINITY
     for (const [at, groupId] of groupIds.entries()) {
       const position = this.#orLastKnown(at, groupId, positions[at])
-      const unread = getOrMake(this.#unread, groupId, () => new UnreadBytes(partition, this.#clock))
+      const unread = this.#unread.getOrInsertComputed(
+        groupId,
+        () => new UnreadBytes(partition, this.#clock),
+      )
       const next = position && (await unread.nextReadable(position.offset, stable))
       const from = next === undefined ? undefined : await this.#bytesFrom(unread, next)
       const end = isOpen ? open : -partition.acceptedBytes
@@ -123,7 +125,7 @@ export class PartitionBacklog {
       return position
     }
     const nowMs = this.#clock.monotonicMs()
-    const sinceMs = getOrMake(this.#unknownSinceMs, groupId, () => nowMs)
+    const sinceMs = this.#unknownSinceMs.getOrInsertComputed(groupId, () => nowMs)
     return nowMs - sinceMs < LAST_KNOWN_MS ? this.groups?.[at]?.position : undefined
   }
 

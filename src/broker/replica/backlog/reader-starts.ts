@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import type { Clock } from '../../../env/env.ts'
 import type { Partition } from '../partition.ts'
@@ -37,7 +36,7 @@ export class ReaderStarts {
 
   note(partition: Partition, reader: string, timestamp: number, offset: number): void {
     if (reader === '') return
-    const answers = getOrMake(this.#answers, partition, () => new Map())
+    const answers = this.#answers.getOrInsertComputed(partition, () => new Map())
     const last = answers.get(reader)
     const otherAtMs = (last?.timestamp === timestamp ? last.otherAtMs : last?.atMs) ?? -Infinity
     answers.delete(reader)

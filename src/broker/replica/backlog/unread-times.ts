@@ -1,5 +1,4 @@
 import { KafkaError } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Clock } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
@@ -167,7 +166,7 @@ export class UnreadTimes {
 function foundIn(generation: Generation, log: Log): Map<number, Found> {
   const { cutCount } = log
   if (generation.get(log)?.cutCount !== cutCount) generation.delete(log)
-  return getOrMake(generation, log, () => ({ cutCount, found: new Map() })).found
+  return generation.getOrInsertComputed(log, () => ({ cutCount, found: new Map() })).found
 }
 
 /** Looks at the next batch with records. Resolves to undefined if the log cannot be read. */

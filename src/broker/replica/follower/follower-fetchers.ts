@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import { javaHash } from '../../coordinator/java-hash.ts'
@@ -47,7 +46,7 @@ export class FollowerFetchers {
   }
 
   get silentLeaders(): number[] {
-    const byLeader = groupBy([...this.#fetchers.values()], ({ leaderId }) => leaderId)
+    const byLeader = Map.groupBy([...this.#fetchers.values()], ({ leaderId }) => leaderId)
     return [...byLeader].flatMap(([id, all]) => (all.every((each) => each.isUnanswered) ? id : []))
   }
 

@@ -7,7 +7,6 @@ import {
   KafkaError,
   requireAccepted,
 } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { type Clock, NetworkError } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
@@ -143,7 +142,9 @@ export class MisplacedKeys {
     for (const endMs = clock.monotonicMs() + WAIT_MS; ; await pause(clock, AGAIN_MS)) {
       const topic = metadata.current.topicsById.get(own.topicId)
       if (topic === undefined) throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-      const { clean, wasClean } = getOrMake(this.#known, own.topicId, () => nothingKnown(topic))
+      const { clean, wasClean } = this.#known.getOrInsertComputed(own.topicId, () =>
+        nothingKnown(topic),
+      )
       const open = new Set(topic.partitions.keys())
       for (const index of [own.index, ...clean]) open.delete(index)
       for (const searched of await this.#search(topic, open, keys)) {
@@ -169,7 +170,7 @@ export class MisplacedKeys {
     const byLeader = new Map<number, number[]>()
     for (const index of partitions) {
       const { leaderId } = topic.partitions[index]!
-      if (leaderId !== -1) getOrMake(byLeader, leaderId, () => []).push(index)
+      if (leaderId !== -1) byLeader.getOrInsertComputed(leaderId, () => []).push(index)
     }
     const shared = { topicId: topic.topicId, partitionCount: topic.partitions.length, keys }
     const asked = [...byLeader].map(([id, partitions]) => this.#ask(id, { partitions, ...shared }))

@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol'
 import { errorText } from '../../../base/error-text.ts'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { loggable } from '../../../base/loggable.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { scanModeOf, validatesSchemas } from '../../../config/schema-validation.ts'
@@ -175,7 +174,9 @@ export class SchemaChecks {
   #refusalFor(checked: CheckedBatch, verdict: SchemaVerdict): AppendResult | undefined {
     if (verdict.kind === 'valid') return undefined
     const { partition, batch } = checked
-    getOrMake(this.refusals, partition, () => ({ invalid: 0, unavailable: 0 }))[verdict.kind]++
+    this.refusals.getOrInsertComputed(partition, () => ({ invalid: 0, unavailable: 0 }))[
+      verdict.kind
+    ]++
     if (verdict.kind === 'unavailable') {
       const { reason } = verdict
       this.#log(checked, { reason }, 'a batch must be sent again: its schemas cannot be checked')

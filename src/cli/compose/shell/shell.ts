@@ -2,7 +2,6 @@
 // Kafka's tools have stand-ins, and any other program is taken to succeed with unknown output.
 import { posix } from 'node:path'
 import type { SimpleCommandNode, StatementNode, WordNode } from 'just-bash'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { ScriptFiles } from './files.ts'
 import { Guesses } from './guesses.ts'
 import { type Context, Interpreter, type Process, type Result, result } from './interpreter.ts'
@@ -156,7 +155,7 @@ export class Shell {
         }, word),
       expanding: (slot, place) =>
         interpreter.command(([status = '']) => {
-          getOrMake(this.#expanding, slot, () => []).push(place)
+          this.#expanding.getOrInsertComputed(slot, () => []).push(place)
           return result(Number(status))
         }),
       resolver: (call, words, slot) => this.#resolver(call, words, slot),

@@ -1,6 +1,5 @@
 import { type MetadataRecord, randomUuid } from '#protocol'
 import { BrokenInvariant } from '../../../base/assert.ts'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import { internalTopicConfigs } from '../../../broker/controller/internal-topic-settings.ts'
 import type { TopicImage } from '../../../broker/metadata/image.ts'
@@ -69,7 +68,7 @@ export class RebuiltMetadata {
       record.resourceType !== ConfigResourceType.TOPIC
     )
       return
-    const configs = getOrMake(this.#newerConfigs, record.resourceName, () => new Map())
+    const configs = this.#newerConfigs.getOrInsertComputed(record.resourceName, () => new Map())
     if (record.value === null) configs.delete(record.key)
     else configs.set(record.key, record.value)
   }

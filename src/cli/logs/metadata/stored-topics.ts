@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { Checkpoints } from '../../../broker/log/checkpoints/checkpoints.ts'
 import { LeaderEpochs } from '../../../broker/log/checkpoints/leader-epochs.ts'
 import { isPartition } from '../../../broker/log/directories/own-files.ts'
@@ -35,8 +34,7 @@ export async function findStoredTopics(
   const topics = new Map<string, StoredTopic>()
   const empty = new Set<string>()
   const topicOf = (name: string) =>
-    getOrMake(
-      topics,
+    topics.getOrInsertComputed(
       name,
       (): StoredTopic => ({ partitionCount: 0, leaderEpoch: 0, isTiered: false }),
     )

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import { ANY_ACL, createAcls, deleteAcls, listAcls } from '../../../client/acls.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Acl, AclFilter } from '../../../security/acls/acl.ts'
@@ -117,7 +116,7 @@ async function list(
   const found = (await Promise.all(filters.map((filter) => listAcls(client, filter)))).flat()
   const principals = options.all('principal').map(principalOf)
   const tell = (acls: readonly Acl[]) => {
-    for (const [resource, entries] of groupBy(acls, resourceText)) {
+    for (const [resource, entries] of Map.groupBy(acls, resourceText)) {
       print(`${ToolPhrase.aclsOfResource(resource)}\n${entryLines(entries)}\n`)
     }
   }

@@ -1,5 +1,4 @@
 import type { CopyStatus, MirrorDescription } from '#protocol'
-import { groupBy } from '../../../base/group-by.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import { noticesIn } from '../../../services/notices/notice.ts'
 import { secondsText } from '../moves/amounts.ts'
@@ -92,7 +91,7 @@ function remarksOn({ problems, topics, notes }: MirrorDescription): string[] {
       message: `configs that this cluster does not take: ${skippedConfigs.join(', ')}`,
     }))
   const lines = (kind: string, remarks: MirrorDescription['problems']) =>
-    [...groupBy(remarks, ({ message }) => message)].map(([message, own]) => {
+    [...Map.groupBy(remarks, ({ message }) => message)].map(([message, own]) => {
       const names = own.flatMap(({ topic }) => topic ?? [])
       const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
       const subject = names.length === 0 ? '' : `${names.slice(0, MAX_NAMES).join(', ')}${more}: `

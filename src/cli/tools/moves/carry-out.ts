@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import { CORDON_KEY, Cordon } from '../../../client/balance/cordon.ts'
 import { bytesOf, Mover } from '../../../client/balance/mover.ts'
@@ -88,7 +87,7 @@ async function removeThrottle(
   { complain, forCluster }: ToolContext,
   throttle: Throttle,
 ): Promise<void> {
-  for (const [id, rates] of groupBy(await throttle.remove(), ({ node }) => node)) {
+  for (const [id, rates] of Map.groupBy(await throttle.remove(), ({ node }) => node)) {
     const keys = rates.map(({ key }) => key)
     complain(
       `Node ${id} is down, and keeps its throttle. If it returns: ${forCluster(unsetting(id, keys))}`,

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import type { PlannedMove } from '../../../client/balance/mover.ts'
 import { addedBy, isSameList, plan } from '../../../client/balance/planner.ts'
@@ -238,7 +237,7 @@ class Tally {
   }
 
   #of(id: number, rack: string | null = null): NodeChange {
-    return getOrMake(this.#nodes, id, () => ({
+    return this.#nodes.getOrInsertComputed(id, () => ({
       ...{ id, rack, sentBytes: 0, fetchedBytes: 0 },
       ...{ replicas: pair(), leaders: pair(), bytes: pair() },
     }))

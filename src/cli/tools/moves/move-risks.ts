@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import type { Survey } from '../../../client/balance/survey.ts'
 import { ConfigSource, describeConfigs, ResourceType } from '../../../client/configs.ts'
@@ -26,7 +25,7 @@ export async function risksOf(
 ): Promise<string[]> {
   const ofPairs = new Map<string, string[]>()
   const keysOf = ({ from, to }: Handover) =>
-    getOrMake(ofPairs, `${from.nodeId} ${to.nodeId}`, () => riskyKeys(from, to))
+    ofPairs.getOrInsertComputed(`${from.nodeId} ${to.nodeId}`, () => riskyKeys(from, to))
   const risky = [...handoversOf(survey, plan)].filter((each) => keysOf(each).length > 0)
   const overrides = await overridesOf(client, [...new Set(risky.map(({ topic }) => topic))])
   const found = new Map<string, Handover & { key: string; topics: Set<string> }>()
@@ -35,7 +34,7 @@ export async function risksOf(
     for (const key of keysOf(handover)) {
       if (!appliesToTopic(key, to, topic, overrides.get(topic) ?? new Map())) continue
       const first = () => ({ key, topics: new Set<string>(), ...handover })
-      getOrMake(found, `${to.nodeId} ${key}`, first).topics.add(topic)
+      found.getOrInsertComputed(`${to.nodeId} ${key}`, first).topics.add(topic)
     }
   }
   return [...found.values()].map(({ key, from, to, topic, topics }) => {

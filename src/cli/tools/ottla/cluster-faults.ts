@@ -1,6 +1,5 @@
 // The parts of `ottla cluster info` that show what is broken at the moment.
 
-import { groupBy } from '../../../base/group-by.ts'
 import { partitionName } from '../../../base/partition-key.ts'
 import { countWithNoun, nounFor } from '../../../base/plural.ts'
 import { ResourceType } from '../../../client/configs.ts'
@@ -38,9 +37,9 @@ export async function brokenLinks(client: KafkaClient, brokers: readonly Node[])
   // The check of the ports needs the same request, and says why it fails.
   const skip = (error: unknown) => (reasonOf(error) === undefined ? Promise.reject(error) : [])
   const found = (await Promise.all(brokers.map((each) => ask(each).catch(skip)))).flat()
-  const lines = [...groupBy(found, ({ from, to }) => `node ${from} cannot reach node ${to}`)].map(
-    ([pair, all]) => `  ${pair}: ${all.map(({ reason }) => reason).join('; ')}`,
-  )
+  const lines = [
+    ...Map.groupBy(found, ({ from, to }) => `node ${from} cannot reach node ${to}`),
+  ].map(([pair, all]) => `  ${pair}: ${all.map(({ reason }) => reason).join('; ')}`)
   return report(found, 'Some nodes cannot reach each other:', lines)
 }
 
@@ -59,7 +58,7 @@ export async function underReplicated(client: KafkaClient): Promise<Output> {
     leader === null
       ? 'without a leader'
       : `not in sync on ${nounFor(lacking.length, 'node', 'nodes')} ${lacking.toSorted((a, b) => a - b).join(', ')}`
-  const lines = [...groupBy(found, faultOf)].map(
+  const lines = [...Map.groupBy(found, faultOf)].map(
     ([fault, own]) =>
       `  ${fault}: ${someNames(own.map(({ topic, partition }) => partitionName(topic, partition)))}`,
   )

@@ -1,5 +1,4 @@
 // How commands tell what a cluster that is partly down could not answer.
-import { groupBy } from '../../../base/group-by.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { lacksController } from '../../../client/quorum.ts'
 import type { ToolContext } from '../context.ts'
@@ -18,7 +17,7 @@ export function warnOfGaps(
   lacking: string,
   failures: ReadonlyMap<string, Error>,
 ): void {
-  for (const [cause, own] of groupBy([...failures], ([, { message }]) => message)) {
+  for (const [cause, own] of Map.groupBy([...failures], ([, { message }]) => message)) {
     complain(`ottla: warning: ${lacking} ${someNames(own.map(([name]) => name))}: ${cause}`)
   }
 }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import {
   type ConfigEntry,
   ConfigSource,
@@ -26,11 +25,9 @@ export async function openPorts(
     const found = (await describeConfigs(client, resources)).flatMap((entries, at) =>
       openPortsIn(entries).map((open) => ({ ...open, nodeId: brokerIds[at] })),
     )
-    const rows = [...groupBy(found, ({ port, risk }) => `${port} ${risk}`).values()].map((all) => [
-      all[0]!.port,
-      all.map(({ nodeId }) => nodeId).join(),
-      all[0]!.risk,
-    ])
+    const rows = [...Map.groupBy(found, ({ port, risk }) => `${port} ${risk}`).values()].map(
+      (all) => [all[0]!.port, all.map(({ nodeId }) => nodeId).join(), all[0]!.risk],
+    )
     const list = table(['port', 'nodes', 'anybody can'], rows, '')
     const title = 'These ports need no login. See docs/operating/secure-cluster.md:'
     return {

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import {
   type ConfigEntry,
   ConfigSource,
@@ -28,7 +27,7 @@ export async function unverifiedTokens(
     const found = (await describeConfigs(client, resources)).flatMap((entries, at) =>
       missingKeysIn(entries).map((missing) => ({ ...missing, nodeId: brokerIds[at] })),
     )
-    const rows = [...groupBy(found, ({ listener, key }) => `${listener} ${key}`).values()].map(
+    const rows = [...Map.groupBy(found, ({ listener, key }) => `${listener} ${key}`).values()].map(
       (all) => [all[0]!.listener, all.map(({ nodeId }) => nodeId).join(), all[0]!.key],
     )
     const list = table(['listener', 'nodes', 'missing key'], rows, '')

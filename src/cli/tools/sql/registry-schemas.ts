@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { ReferencedSchema } from '../../../services/schemas/formats/format.ts'
 import { RegistryError, RegistryErrorCode } from '../../../services/schemas/registry-error.ts'
 import type { FoundSchema, SchemaFinder } from '../../../services/sql/topics/schema-finder.ts'
@@ -24,7 +23,7 @@ export function schemasOfRegistry(registry: RegistryClient): SchemaFinder {
   return {
     refresh: async () => undefined,
     async withId(id, topic) {
-      const ids = getOrMake(unknown, topic, () => new Set<number>())
+      const ids = unknown.getOrInsertComputed(topic, () => new Set<number>())
       if (ids.has(id) || ids.size >= MAX_UNKNOWN_IDS || id === 0 || id >= 2 ** 31) return undefined
       const schema = await complete(registry.withId(id))
       if (schema === undefined) ids.add(id)

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { Slots } from '../../../base/slots.ts'
 import type { Clock } from '../../env.ts'
 import { BULK_BYTES } from '../../scheduler.ts'
@@ -60,7 +59,7 @@ export class DiskCalls {
     call: () => Promise<Result>,
     deviceBytes = 0,
   ): Promise<Result> {
-    const queue = getOrMake(this.#queues, kind + device, () => {
+    const queue = this.#queues.getOrInsertComputed(kind + device, () => {
       const bulk = new Slots(() => this.#clock.scheduler.deviceBytes)
       return { kind, running: 0, waiting: [], bulk }
     })

@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { appendFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { groupBy } from '../../../base/group-by.ts'
 import { type PrivateFolder, privateFolder } from './private-folder.ts'
 
 const MAX_BYTES = 8 << 20
@@ -59,7 +58,7 @@ export class SpillingSet {
   async #spill(): Promise<void> {
     this.#folder ??= privateFolder('ottla-set-')
     const hashOf = (text: string) => createHash('sha256').update(text).digest()[this.#depth]
-    for (const [hash, texts] of groupBy([...this.#changes.keys()], hashOf)) {
+    for (const [hash, texts] of Map.groupBy([...this.#changes.keys()], hashOf)) {
       const file = join(this.#folder.path, `${hash}`)
       const lines = texts.map((text) => `${this.#changes.get(text) ? '+' : '-'}${text}\n`)
       await appendFile(file, lines.join(''))

@@ -3,7 +3,6 @@ import https from 'node:https'
 import { isIP, type LookupFunction } from 'node:net'
 import timers from 'node:timers'
 import tls from 'node:tls'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import { slowestTransferMs } from '../../../base/slow-link.ts'
 import {
@@ -71,7 +70,7 @@ export class NodeHttpClient implements OutgoingHttp {
     if (method !== 'GET' || body.length > 0) list.push('content-length', String(body.length))
     for (const name in headers) list.push(name, headers[name] ?? '')
     return (protocol === 'https:' ? https : http).request({
-      agent: getOrMake(this.#agents, protocol, () => this.#newAgent(protocol)),
+      agent: this.#agents.getOrInsertComputed(protocol, () => this.#newAgent(protocol)),
       method,
       host,
       port,
@@ -208,7 +207,7 @@ class Exchange {
 }
 
 function contextFor({ trusted, identity }: OutgoingHttpOptions): tls.SecureContext {
-  const context = getOrMake(contexts, JSON.stringify([trusted, identity]), () =>
+  const context = contexts.getOrInsertComputed(JSON.stringify([trusted, identity]), () =>
     tls.createSecureContext({
       ...(trusted === undefined
         ? {}

@@ -1,5 +1,4 @@
 import type { ServerResponse } from 'node:http'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { HttpResponse } from '../../env.ts'
 import { ResponseStream } from './http-stream.ts'
 
@@ -17,7 +16,7 @@ const queued = new WeakMap<object, Set<ServerResponse>>()
 export function closeWithConnection(outgoing: ServerResponse): void {
   if (outgoing.socket !== null) return
   const { socket } = outgoing.req
-  const waiting = getOrMake(queued, socket, () => {
+  const waiting = queued.getOrInsertComputed(socket, () => {
     const responses = new Set<ServerResponse>()
     socket.once('close', () => {
       for (const response of responses) response.destroy().emit('close')

@@ -1,5 +1,4 @@
 // The script of the thread behind `ThreadedHttp`.
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { NetworkError } from '../../env.ts'
 import { workerThreads } from '../process/thread.ts'
 import { NodeHttpClient } from './http-client.ts'
@@ -8,7 +7,10 @@ import type { Job, Outcome } from './threaded-http.ts'
 const clients = new Map<string, NodeHttpClient>()
 
 workerThreads().parentPort?.on('message', async ({ options, request, port, done }: Job) => {
-  const client = getOrMake(clients, JSON.stringify(options), () => new NodeHttpClient(options))
+  const client = clients.getOrInsertComputed(
+    JSON.stringify(options),
+    () => new NodeHttpClient(options),
+  )
   const outcome: Outcome = await client.request({ ...request, url: new URL(request.url) }).then(
     ({ status, header, body }) => ({ status, contentType: header('content-type'), body }),
     ({ code, message }: NetworkError) => ({ code, message }),

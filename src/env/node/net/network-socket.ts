@@ -363,7 +363,7 @@ export class NodeSocket implements Socket {
 
   #overHandle(handle: TcpHandle): net.Socket {
     this.#handle = handle
-    const options: net.SocketConstructorOpts & Record<string, unknown> = {
+    const options: Record<string, unknown> = {
       handle,
       // The socket must not read before our `start` is called.
       manualStart: true,

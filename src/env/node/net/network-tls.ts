@@ -3,7 +3,6 @@ import type net from 'node:net'
 import timers from 'node:timers'
 import tls from 'node:tls'
 import type { Chunk } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import {
   type Socket,
@@ -352,7 +351,7 @@ function clientContext(settings: TlsSettings): tls.SecureContext {
   const { identity, trusted, protocols, cipherSuites } = settings
   const key = JSON.stringify([identity, trusted, protocols, cipherSuites])
   const make = () => tls.createSecureContext(contextOptions(settings))
-  const context = getOrMake(clientContexts, key, make)
+  const context = clientContexts.getOrInsertComputed(key, make)
   keepNewest(clientContexts, MAX_CLIENT_CONTEXTS)
   return context
 }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Clock, Timer } from '../../../env/env.ts'
 import type { Scheduler, Task } from './scheduler.ts'
 
@@ -47,7 +46,7 @@ export class Backlog {
   hold(connection: Connection, chunks: Chunks): void {
     if (this.#held.has(connection)) return
     this.#held.set(connection, { chunks, sinceMs: this.#clock.monotonicMs() })
-    const share = getOrMake(this.#shares, chunks, () => ({
+    const share = this.#shares.getOrInsertComputed(chunks, () => ({
       bytes: chunks.reduce((sum, { length }) => sum + length, 0),
       holders: 0,
     }))

@@ -1,5 +1,4 @@
 import { isUtf8 } from 'node:buffer'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { isJson } from '../../../base/json/is-json.ts'
 import { checkJsonLimits } from '../../../base/json/json.ts'
 import { elementsOf, membersOf } from '../../../services/input/json-members.ts'
@@ -24,7 +23,7 @@ export function parseFields(text: string): Fields {
     const names = path.trim().split('.')
     if (names.includes('')) refuse('fields', 'is a list of names such as id,position.lat')
     if (names.length > MAX_DEPTH) refuse('fields', `has at most ${MAX_DEPTH} levels`)
-    names.reduce((outer, name) => getOrMake(outer.inner, name, none), root).isWhole = true
+    names.reduce((outer, name) => outer.inner.getOrInsertComputed(name, none), root).isWhole = true
   }
   return root
 }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Clock, Timer } from '../../../env/env.ts'
@@ -73,7 +72,7 @@ export class History {
   read(subscriber: Subscriber, lag: Lag, partition: number): void {
     const leader = lag.feed.layout.leaders[partition] ?? -1
     const isIdle = !this.#queues.has(leader)
-    const queue = getOrMake(this.#queues, leader, () => new Map())
+    const queue = this.#queues.getOrInsertComputed(leader, () => new Map())
     queue.set(subscriber, { partition, ...lag })
     if (isIdle) void this.#serve(leader, queue)
   }
@@ -111,7 +110,7 @@ export class History {
   #wakeServed(queue: Map<Subscriber, ReadRequest>, feed: Feed, read: readonly Page[]): void {
     const ranges = new Map<number, { from: number; to: number }>()
     for (const { partition, from, to } of read) {
-      getOrMake(ranges, partition, () => ({ from, to })).to = to
+      ranges.getOrInsertComputed(partition, () => ({ from, to })).to = to
     }
     for (const [subscriber, { feed: own, cursor, partition }] of queue) {
       const range = own === feed ? ranges.get(partition) : undefined
@@ -164,7 +163,7 @@ export class History {
       const bytes = Math.max(MIN_PAGE_BYTES, page.bytes, bytesPinnedBy(page, counted))
       const cached = { key: keyOf(feed, page.partition), page, bytes, atMs }
       this.#cached.add(cached)
-      getOrMake(this.#byPartition, cached.key, () => []).push(cached)
+      this.#byPartition.getOrInsertComputed(cached.key, () => []).push(cached)
       this.#bytes += bytes
     }
     this.#expiry?.cancel()

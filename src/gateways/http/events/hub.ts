@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leases, type Settlement } from '../../../client/leases.ts'
 import type { Clock, Timer } from '../../../env/env.ts'
@@ -100,7 +99,7 @@ export class Hub implements BroadcastContext, GroupContext, FeedContext {
   }
 
   joinFeed(subscriber: Subscriber, caller: Caller, { layout, end }: Start): Feed {
-    const { feed } = getOrMake(this.#feeds, layout.topicId, () => ({
+    const { feed } = this.#feeds.getOrInsertComputed(layout.topicId, () => ({
       free: this.#feedLimit.take(caller),
       feed: new Feed(this, layout, end),
     }))
@@ -118,7 +117,7 @@ export class Hub implements BroadcastContext, GroupContext, FeedContext {
   }
 
   joinGroup(member: Member, caller: Caller, options: GroupOptions): Group {
-    const { group } = getOrMake(this.#groups, keyOf(options), () => ({
+    const { group } = this.#groups.getOrInsertComputed(keyOf(options), () => ({
       free: this.#groupLimit.take(caller),
       group: new Group(this.client, options),
     }))

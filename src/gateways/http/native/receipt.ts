@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { endsStep, type Steps } from '../../../base/steps.ts'
 import type { Published } from '../../../client/publisher.ts'
 import type { HttpResponse } from '../../../env/env.ts'
@@ -25,7 +24,7 @@ export function* receipt(
     const outcome = outcomes[index]!
     if (index > 0) list += ','
     if (outcome instanceof Error) {
-      list += getOrMake(failures, outcome, () => {
+      list += failures.getOrInsertComputed(outcome, () => {
         const refusal = refusalOf(outcome)
         return { refusal, index, json: JSON.stringify(errorBody(refusal)) }
       }).json

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { TopicWatch } from '../../../client/topic-watch.ts'
 import { clientName, whenLoginEnds } from '../../../http/listener-security.ts'
 import { Slots } from '../../../http/slots.ts'
@@ -53,7 +52,7 @@ export function startFanOut(gateway: Gateway): FanOut {
       const version = () => gateway.streams.recent(streamName)
       const made = () =>
         new TopicWatch(gateway.client, gateway.context.env.logger, streamName, version)
-      return getOrMake(watches, topicId, made)
+      return watches.getOrInsertComputed(topicId, made)
     },
   }
   const endAll = (error?: KinesisError) => {

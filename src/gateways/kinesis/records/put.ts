@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto'
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { Published, RecordToPublish } from '../../../client/publisher.ts'
 import { isUnknownTopic } from '../../../client/publishing/topic-lookup.ts'
@@ -61,7 +60,7 @@ export async function put(call: Call, request: PutRequest): Promise<readonly Put
     let shard = shards[index]!
     if (outcome instanceof Error) {
       errors ??= new Map()
-      return getOrMake(errors, outcome, () => refusalOf(outcome, stream, shard))
+      return errors.getOrInsertComputed(outcome, () => refusalOf(outcome, stream, shard))
     }
     if (later?.topicId === stream.topicId) shard = shardWith(later, outcome) ?? shard
     const numbers = SequenceNumbers.of(stream, shard.id)

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type StoredStream, shardIdOf } from '../streams/stream.ts'
 
 // In hexadecimal digits: 2, the stream's creation in seconds (9), the shard (8), a hash of the
@@ -36,8 +35,8 @@ export class SequenceNumbers {
    * Returns a shared instance, which is faster since it remembers the digits that it last printed.
    */
   static of(stream: StoredStream, shard: number): SequenceNumbers {
-    const own = getOrMake(kept, stream, () => new Map<number, SequenceNumbers>())
-    return getOrMake(own, shard, () => new SequenceNumbers(stream, shard))
+    const own = kept.getOrInsertComputed(stream, () => new Map<number, SequenceNumbers>())
+    return own.getOrInsertComputed(shard, () => new SequenceNumbers(stream, shard))
   }
 
   ofRecord(offset: number): string {
@@ -75,7 +74,7 @@ export function shardIn(number: string): number | undefined {
 const streamDigits = new WeakMap<StoredStream, readonly [string, string]>()
 
 function streamDigitsOf(stream: StoredStream): readonly [created: string, topic: string] {
-  return getOrMake(streamDigits, stream, () => {
+  return streamDigits.getOrInsertComputed(stream, () => {
     const seconds = Math.max(0, Math.floor(stream.createdMs / 1_000))
     const topic = createHash('sha1').update(stream.topicId).digest('hex').slice(0, 6)
     return [seconds.toString(16).padStart(9, '0'), topic]

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
@@ -91,7 +90,7 @@ export class Resharder {
 
   #end(topic: Topic, resharding: Resharding): Promise<void> {
     const { id } = resharding
-    return getOrMake(this.#ending, id, () =>
+    return this.#ending.getOrInsertComputed(id, () =>
       this.#awaitWriters(topic, resharding).finally(() => this.#ending.delete(id)),
     )
   }

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -89,7 +88,7 @@ export class Streams {
     if (known !== undefined) return known
     const key = this.#versionOf(name) ?? name
     const load = () => this.#load(name).finally(() => this.#loading.delete(key))
-    const loaded = await getOrMake(this.#loading, key, load)
+    const loaded = await this.#loading.getOrInsertComputed(key, load)
     return this.#isLatest(loaded) ? loaded : this.#load(name)
   }
 

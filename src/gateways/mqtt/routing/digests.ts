@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import type { Partition } from './partitions.ts'
 
@@ -59,7 +58,7 @@ export class Digests {
 
   /** Adds the hashes of a message's topic. No other message lies between `start` and `offset`. */
   add(partition: Partition, start: number, offset: number, marks: readonly number[]): void {
-    const own = getOrMake(this.#digests, partition, () => new Map<number, Digest>())
+    const own = this.#digests.getOrInsertComputed(partition, () => new Map<number, Digest>())
     const index = Math.floor(offset / SPAN)
     const from = Math.max(start, index * SPAN)
     let digest = own.get(index)

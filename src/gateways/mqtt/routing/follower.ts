@@ -1,5 +1,4 @@
 import { errorText } from '../../../base/error-text.ts'
-import { groupBy } from '../../../base/group-by.ts'
 import { hasBatches } from '../../../client/cleaned-tails.ts'
 import { type FetchedPartition, type FetchOptions, fetchFrom } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -54,7 +53,7 @@ export class Follower {
     this.#polling?.close()
     const client = this.#client.fork(undefined, SILENCE_MS)
     this.#polling = client
-    for (const [leader, led] of groupBy(this.#partitions.all, (each) => each.leader)) {
+    for (const [leader, led] of Map.groupBy(this.#partitions.all, (each) => each.leader)) {
       if (leader >= 0) void this.#follow(client, leader, led)
     }
     this.#refreshLater()

@@ -1,5 +1,4 @@
 import { errorText } from '../../../base/error-text.ts'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { fetchFrom } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { PackedRecords } from '../../../client/packed-records.ts'
@@ -114,7 +113,7 @@ export class Pages<Reader> {
 
   /** Covers a range with pages, and returns the last; undefined if `end - 1` was already cached. */
   #extended(partition: Partition, from: number, end: number): Page<Reader> | undefined {
-    const pages = getOrMake(this.#ofPartitions, partition, () => [])
+    const pages = this.#ofPartitions.getOrInsertComputed(partition, () => [])
     let at = firstWhere(pages, (page) => page.end > from)
     let start = from
     // No message lies before the range's last offset, so gaps are filled with empty pages.

@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol'
 import { coalesceCalls } from '../../../base/coalesced.ts'
-import { groupBy } from '../../../base/group-by.ts'
 import { BrokerError, throwIfError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { connectToLeader } from '../../../client/leaders.ts'
@@ -129,7 +128,7 @@ export class Partitions {
         }))
         return [...(await offsetsOfLeader(connection, asked, 'read_uncommitted', replicaId))]
       }
-      const answers = await Promise.all([...groupBy(this.all, ({ leader }) => leader)].map(ask))
+      const answers = await Promise.all([...Map.groupBy(this.all, ({ leader }) => leader)].map(ask))
       const ends = new Map(answers.flat())
       return this.positions((partition) => ends.get(partitionKey(partition))?.offset ?? 0)
     })

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { type Published, Publisher } from '../../../client/publisher.ts'
 import type { BeforeRequest } from '../../../client/publishing/produce-requests.ts'
@@ -85,7 +84,7 @@ export class Writer {
       ['cleanup.policy', 'delete'],
       ['max.message.bytes', `${MAX_MESSAGE_BYTES}`],
     ])
-    await getOrMake(this.#creations, name, () =>
+    await this.#creations.getOrInsertComputed(name, () =>
       this.#partitions.create({ name, configs }).finally(() => this.#creations.delete(name)),
     )
   }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { NameMap } from '../../../base/name-map.ts'
 import type { Positions } from '../routing/positions.ts'
 import { Group, type GroupContext } from './group.ts'
@@ -101,7 +100,7 @@ export class Groups {
   }
 
   #groupOf(filter: string): Group {
-    return getOrMake(this.#local, filter, () => {
+    return this.#local.getOrInsertComputed(filter, () => {
       const stored = () => this.#rows.get(filter) ?? NOT_STORED
       const group: Group = new Group(filter, this.#context, stored, () => {
         if (!group.isIdle || this.#local.get(filter) !== group) return

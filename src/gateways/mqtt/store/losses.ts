@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import { logLimit } from '../../../env/log-limit.ts'
 import type { Metric } from '../../../services/service.ts'
@@ -47,7 +46,7 @@ export class Losses {
   }
 
   #log(fields: object, message: string): void {
-    const mayLog = getOrMake(this.#limits, message, () => logLimit(this.#clock))
+    const mayLog = this.#limits.getOrInsertComputed(message, () => logLimit(this.#clock))
     this.#logger[mayLog() ? 'warn' : 'debug'](fields, message)
   }
 }

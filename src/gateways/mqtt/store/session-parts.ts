@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import { NameMap } from '../../../base/name-map.ts'
 import type {
   SessionRecord,
@@ -58,11 +57,11 @@ export class SessionParts {
       wanted.set(SUBSCRIPTION + subscription.filter, { subscription })
     }
     const ofFlight = ({ number = 0 }: StoredInFlight) => `f/${Math.floor(number / FLIGHTS_OF_PART)}`
-    for (const [name, flights] of groupBy(outbound?.flights ?? [], ofFlight)) {
+    for (const [name, flights] of Map.groupBy(outbound?.flights ?? [], ofFlight)) {
       wanted.set(name, { flights })
     }
     const ofId = (packetId: number) => Math.floor(packetId / PACKET_IDS_OF_PART)
-    for (const [index, unreleased] of groupBy(inbound?.unreleased ?? [], ofId)) {
+    for (const [index, unreleased] of Map.groupBy(inbound?.unreleased ?? [], ofId)) {
       wanted.set(`u/${index}`, { unreleased })
     }
     return [...wanted]

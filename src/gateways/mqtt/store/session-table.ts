@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { NO_RECORD } from '../../../records/expected-offset.ts'
 import { isShared } from '../model/filters.ts'
 import { filterOfPart, type PartChange, SessionParts, withoutParts } from './session-parts.ts'
@@ -46,7 +45,7 @@ export class SessionTable {
     this.#log = log
     log.on(Kind.session, (name, { offset, value }) => this.#apply(name, offset, value?.toString()))
     log.on(Kind.part, (key, { value }) => {
-      const changes = getOrMake(this.#pending, key.slice(0, DIGEST_LENGTH), () => [])
+      const changes = this.#pending.getOrInsertComputed(key.slice(0, DIGEST_LENGTH), () => [])
       changes.push([key.slice(DIGEST_LENGTH + 1), value?.toString()])
     })
   }
@@ -106,7 +105,7 @@ export class SessionTable {
   }
 
   #applyParts(digest: string): void {
-    const parts = getOrMake(this.#parts, digest, () => new SessionParts())
+    const parts = this.#parts.getOrInsertComputed(digest, () => new SessionParts())
     for (const change of this.#pending.get(digest) ?? []) {
       const [name, text] = change
       this.#countPart(name, text, 1)

@@ -1,5 +1,4 @@
 import { type controlWire, LEASE_SETTLEMENTS } from '#protocol'
-import { groupBy } from '../../../base/group-by.ts'
 import { BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { LeasedPartition } from '../../../client/lease-fetcher.ts'
@@ -81,7 +80,7 @@ export class Backlogs {
   ): Promise<Uint8Array> {
     const outcomes = new Uint8Array(leases.length)
     if (leases.length === 0) return outcomes
-    const byPartition = groupBy([...leases.keys()], (index) => leases[index]!.partition)
+    const byPartition = Map.groupBy([...leases.keys()], (index) => leases[index]!.partition)
     const parts = [...byPartition].map(([partitionIndex, indexes]) => {
       indexes.sort((left, right) => leases[left]!.offset - leases[right]!.offset)
       return { partitionIndex, leases: rangesOf(leases, indexes) }
@@ -143,7 +142,7 @@ export class Backlogs {
       const isKnown = left.every(({ partitionIndex }) => recent?.leaders.has(partitionIndex))
       const routes = isKnown ? recent : await this.routes.current(topic)
       if (routes === undefined) return
-      const byLeader = groupBy(left, ({ partitionIndex }) => routes.leaders.get(partitionIndex))
+      const byLeader = Map.groupBy(left, ({ partitionIndex }) => routes.leaders.get(partitionIndex))
       const answers = await Promise.allSettled(
         [...byLeader].map(async ([leader, partitions]) => {
           if (leader === undefined) return

@@ -1,5 +1,4 @@
 import { asBuffer, toNumber } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { pushAll } from '../../../base/push-all.ts'
 import { acquiredRecordsFrom } from '../../../client/acquired-records.ts'
 import { type BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
@@ -109,7 +108,7 @@ function recordsIn(
 
 function filterOf(subscription: StoredSubscription): Filter | undefined {
   if (subscription.filter === '') return undefined
-  return getOrMake(filters, subscription, () => checkFilter(subscription.filter))
+  return filters.getOrInsertComputed(subscription, () => checkFilter(subscription.filter))
 }
 
 /** Converts a record's headers to the attributes that a subscriber would see, for the filter. */

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { throwIfError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { LeaseRoutes } from '../../../client/lease-requests.ts'
@@ -56,7 +55,7 @@ export class Routes {
       const byLeader = new Map<number, number[]>()
       for (const { partitionIndex, leaderId } of partitions) {
         leaders.set(partitionIndex, leaderId)
-        getOrMake(byLeader, leaderId, () => []).push(partitionIndex)
+        byLeader.getOrInsertComputed(leaderId, () => []).push(partitionIndex)
       }
       const routes = { clusterId: clusterId ?? '', topic: name ?? '', topicId, leaders, byLeader }
       this.#known.set(topicId, { routes, atMs })

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { hasCode } from '../../../client/broker-error.ts'
 import { deleteGroups } from '../../../client/groups.ts'
 import { sendToLeader } from '../../../client/lease-requests.ts'
@@ -63,7 +62,7 @@ export class ShareGroups {
    */
   repair(group: Group): Promise<void> {
     const groupId = groupIdOf(group)
-    return getOrMake(this.#repairs, groupId, () =>
+    return this.#repairs.getOrInsertComputed(groupId, () =>
       this.#repair(group, groupId).finally(() => this.#repairs.delete(groupId)),
     )
   }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import { checkDeadline } from '../checks.ts'
 import type { Message } from '../messages/types.ts'
 import type { Handlers } from '../methods.ts'
@@ -70,7 +69,7 @@ export function streamingPullOf(
 
   async function settle(request: Request, stream: Stream, subscription: StoredSubscription) {
     const { ackIds, modifyDeadlineAckIds: modified, modifyDeadlineSeconds } = request
-    const bySeconds = groupBy(modified.keys(), (index) => modifyDeadlineSeconds[index])
+    const bySeconds = Map.groupBy(modified.keys(), (index) => modifyDeadlineSeconds[index])
     const [acks, ...modifications] = await Promise.all([
       confirm(subscription, ackIds),
       ...[...bySeconds].map(([seconds, indexes]) => {

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { isObject } from '../../../base/json/json.ts'
 import { didYouMean } from '../../../base/nearest.ts'
 import type { Field, Fields, MessageName, MessageType } from '../messages/types.ts'
@@ -21,7 +20,7 @@ export function fieldNamed(type: MessageType, name: string): Field | undefined {
     new Map(
       type.fields.flatMap((each) => [each.name, snakeCase(each.name)].map((key) => [key, each])),
     )
-  return getOrMake(fieldsByName, type, byName).get(name)
+  return fieldsByName.getOrInsertComputed(type, byName).get(name)
 }
 
 /** Reads proto3's JSON into a whole message. `path` is for errors. Throws `StatusError`. */

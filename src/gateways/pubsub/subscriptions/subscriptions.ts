@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { once } from '../../../base/once.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { describeOwnership, editorsAfter, keepsOwner } from '../../../services/owners.ts'
@@ -299,7 +298,7 @@ export class Subscriptions {
     const state = this.#delivery.refusalOf(stored) === undefined ? 'ACTIVE' : 'RESOURCE_ERROR'
     const message = { ...subscriptionMessageOf(stored), state } as const
     const { name, topicId } = stored.topic
-    if (!(await getOrMake(exists, topicId, () => directory.exists(stored.topic)))) {
+    if (!(await exists.getOrInsertComputed(topicId, () => directory.exists(stored.topic)))) {
       return { ...message, topic: DELETED_TOPIC }
     }
     const topic = store.topics.get(name)

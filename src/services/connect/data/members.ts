@@ -1,5 +1,4 @@
 /** Reads fields in the same way from a struct and from a JSON object without a schema. */
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { isExactObject, JsonNumber, member } from '../../../base/json/exact-json.ts'
 import { logicalTypeOf } from './logical-types.ts'
 import type { Data, StructSchema } from './schema.ts'
@@ -15,7 +14,10 @@ export function memberOf({ schema, value }: Data, name: string): Data | undefine
     return found === undefined ? undefined : { schema, value: found }
   }
   if (schema.type !== 'struct') return undefined
-  const byName = getOrMake(indexes, schema, () => new Map(schema.fields.map((f, i) => [f.name, i])))
+  const byName = indexes.getOrInsertComputed(
+    schema,
+    () => new Map(schema.fields.map((f, i) => [f.name, i])),
+  )
   const index = byName.get(name) ?? -1
   const field = schema.fields[index]
   return field && { schema: field.schema, value: value && (itemsOf(value)[index] ?? null) }

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, isExactObject } from '../../../base/json/exact-json.ts'
 import { valueReader } from '../converters/json/value-reader.ts'
 import { COLUMNS_HEADER } from '../data/columns-header.ts'
@@ -38,7 +37,7 @@ export class AddedColumns {
   }
 
   follow({ topic: name, headers, value, origin }: SinkRecord): void {
-    const topic = getOrMake(this.#topics, name, () => this.#open(name))
+    const topic = this.#topics.getOrInsertComputed(name, () => this.#open(name))
     const bytes = headers.findLast(({ key }) => key === COLUMNS_HEADER)?.data.value
     const header = Buffer.isBuffer(bytes) && hasNewInitial(topic, bytes) ? bytes : undefined
     const isFirst = !topic.starts.has(origin.partition)

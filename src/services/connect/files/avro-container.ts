@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto'
 import { crc32, deflateRawSync } from 'node:zlib'
 import { errorText } from '../../../base/error-text.ts'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { requireBundledPackage } from '../../../base/packages.ts'
 import type { Clock } from '../../../env/env.ts'
 import { endOfTurn } from '../../../env/pause.ts'
@@ -66,7 +65,7 @@ export function avroContainer(config: Config, clock: Clock, setting: string): ()
         if (schema === null) {
           throw new DataError(`Avro needs a schema: set ${setting} to JsonFormat or ParquetFormat`)
         }
-        const encoder = getOrMake(encoders, schema, () => encoderOf(schema, style))
+        const encoder = encoders.getOrInsertComputed(schema, () => encoderOf(schema, style))
         if (blocks.length > 0 && encoder.schemaText !== schemaText) return undefined
         output.clear()
         encoder.write(output, value)

@@ -1,6 +1,5 @@
 /** Passes values, keys or headers to a file format, in the shapes of Confluent's sink. */
 import { isUtf8 } from 'node:buffer'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Clock } from '../../../env/env.ts'
 import { headerBytes } from '../converters/java-text.ts'
 import type { SinkRecord } from '../data/record.ts'
@@ -94,6 +93,6 @@ function inField(name: string): (data: Data) => Data {
   return ({ schema, value }) => {
     if (schema === null) return { schema, value: { [name]: value } }
     const make = (): Schema => ({ type: 'struct', isOptional: false, fields: [{ name, schema }] })
-    return { schema: getOrMake(structs, schema, make), value: [value] }
+    return { schema: structs.getOrInsertComputed(schema, make), value: [value] }
   }
 }

@@ -1,6 +1,5 @@
 /** Implements `schema.compatibility`, which converts values losslessly to a file's schema. */
 import { isDeepStrictEqual } from 'node:util'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { embeddedText, parseEmbedded } from '../converters/json/embedded-schema.ts'
 import { parseSchemaless } from '../data/json-scanner.ts'
 import type { Data, Schema, StructSchema, Value } from '../data/schema.ts'
@@ -23,8 +22,8 @@ const projections = new WeakMap<Schema, WeakMap<Schema, Project | null>>()
 export function projectData(data: Data, target: Schema): Data | undefined {
   if (data.schema === target) return data
   if (data.schema === null) return undefined
-  const known = getOrMake(projections, target, () => new WeakMap())
-  const project = getOrMake(known, data.schema, () =>
+  const known = projections.getOrInsertComputed(target, () => new WeakMap())
+  const project = known.getOrInsertComputed(data.schema, () =>
     Buffer.byteLength(schemaText(target)) > MAX_SCHEMA_BYTES
       ? null
       : projection(data.schema, target),

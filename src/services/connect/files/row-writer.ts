@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type JsonStyle, type JsonWriter, jsonWriter, schemalessText } from '../data/json-text.ts'
 import type { Data, Schema } from '../data/schema.ts'
 
@@ -8,6 +7,6 @@ export function rowWriter(style: JsonStyle): (data: Data) => string {
   return ({ schema, value }) => {
     if (schema === null) return schemalessText(value)
     if (value === null) return 'null'
-    return getOrMake(writers, schema, () => jsonWriter(schema, style))(value)
+    return writers.getOrInsertComputed(schema, () => jsonWriter(schema, style))(value)
   }
 }

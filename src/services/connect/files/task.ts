@@ -4,8 +4,6 @@
  * plan without its file writes the same offsets under the same name.
  */
 
-import { getOrMake } from '../../../base/get-or-make.ts'
-import { groupBy } from '../../../base/group-by.ts'
 import { inChunks } from '../../../base/in-chunks.ts'
 import type { JsonObject } from '../../../base/json/json.ts'
 import {
@@ -161,7 +159,7 @@ class FileSink implements SinkTask {
     const recovery =
       missing.length > 0 ? new Recovery(missing, end ?? 0, this.#rules.startContent) : undefined
     const files = new PartitionFiles(place, this.#rules, recovery?.first ?? end, recovery)
-    getOrMake(this.#topics, topic, () => new Map()).set(partition, files)
+    this.#topics.getOrInsertComputed(topic, () => new Map()).set(partition, files)
     return files
   }
 
@@ -218,7 +216,7 @@ class FileSink implements SinkTask {
     const earlier = new Map(ended.map(({ place }) => [place, state.read(place) ?? null]))
     if (!areRecovered) {
       for (const some of inChunks(objects, READS_AT_ONCE)) await this.#missingAmong(some, earlier)
-      const byPlace = [...groupBy(files, ({ place }) => place)]
+      const byPlace = [...Map.groupBy(files, ({ place }) => place)]
       await state.write(
         byPlace.map(([place, own]) => [place, stateOf(own.map(({ file }) => file.plan))]),
       )

@@ -1,5 +1,4 @@
 /** Converts the keys of plugins and the results of validation to the REST API's answers. */
-import { groupBy } from '../../../base/group-by.ts'
 import { shownValue } from '../../../base/secrets.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
 import { COMMON_KEYS } from '../validation/common-keys.ts'
@@ -19,7 +18,7 @@ export function validationData(
   config: Config,
   { keys, problems }: Pick<Validation, 'keys' | 'problems'>,
 ): ValidationData {
-  const problemsOf = groupBy(problems, ({ key }) => key)
+  const problemsOf = Map.groupBy(problems, ({ key }) => key)
   const known = new Map(keys.map((key) => [key.name, key]))
   // Unknown keys are listed to carry their errors, as passwords, since they may be one.
   for (const name of problemsOf.keys()) {
@@ -47,7 +46,7 @@ export function validationData(
 }
 
 function grouped(keys: readonly ConfigKey[]): KeyData[] {
-  return [...groupBy(keys, groupOf)].flatMap(([group, members]) =>
+  return [...Map.groupBy(keys, groupOf)].flatMap(([group, members]) =>
     members.map((key, at) => keyData(key, group, at + 1)),
   )
 }

@@ -1,6 +1,5 @@
 /** Debezium's EventRouter, which turns each new row of an outbox table into an event. */
 
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import type { Logger } from '../../../env/env.ts'
 import { javaText } from '../converters/java-text.ts'
@@ -149,9 +148,9 @@ function wrapping(warn: Warn) {
       return objectOf(members)
     }
     const table = row.schema
-    const ofTable = getOrMake(schemas, table, () => new WeakMap())
-    const ofPayload = getOrMake(ofTable, payload.schema, () => new Map())
-    const schema = getOrMake(ofPayload, `${version} ${routedBy}`, () => {
+    const ofTable = schemas.getOrInsertComputed(table, () => new WeakMap())
+    const ofPayload = ofTable.getOrInsertComputed(payload.schema, () => new Map())
+    const schema = ofPayload.getOrInsertComputed(`${version} ${routedBy}`, () => {
       const name =
         table.name?.replace(/(^|\.)([^.]*)$/, (_, dot, last) => `${dot}${routedBy}.${last}`) ??
         routedBy

@@ -1,6 +1,5 @@
 /** Debezium's ExtractNewRecordState, which replaces a change event with its row. */
 
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { isExactObject } from '../../../base/json/exact-json.ts'
 import { javaText } from '../converters/java-text.ts'
 import { memberOf } from '../data/members.ts'
@@ -142,7 +141,7 @@ function extending(config: Config, marksDeletes: boolean, warn: Warn) {
       replacesNull ? (value ?? schema.fields[index]?.schema.defaultValue ?? null) : value,
     )
     for (const [, data] of added) values.push(data.schema === null ? null : data.value)
-    const extended = getOrMake(schemas, envelope.schema, () => ({
+    const extended = schemas.getOrInsertComputed(envelope.schema, () => ({
       ...schema,
       isOptional: false,
       fields: withAdded(schema.fields, added),

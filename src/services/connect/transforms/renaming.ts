@@ -1,5 +1,4 @@
 /** Renames with a regular expression and a replacement in Java's syntax, in linear time. */
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import { compileRe2, RE2JSException } from '../../../base/re2.ts'
 import { ConnectError } from '../errors.ts'
@@ -74,7 +73,7 @@ export function memoizeByName<Result>(derive: (name: string) => Result): (name: 
   return (name) => {
     if (name.length > MAX_KEPT_LENGTH) return derive(name)
     if (known.size > MAX_NAMES) keepNewest(known, MAX_NAMES / 2)
-    return getOrMake(known, name, () => derive(name))
+    return known.getOrInsertComputed(name, () => derive(name))
   }
 }
 

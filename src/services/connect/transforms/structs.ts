@@ -1,6 +1,5 @@
 /** Splits a struct, or a JSON object without a schema, into its fields, and builds new ones. */
 
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, isExactObject } from '../../../base/json/exact-json.ts'
 import type { NoticeKind } from '../../notices/kinds.ts'
 import { parseSchemaless } from '../data/json-scanner.ts'
@@ -34,7 +33,7 @@ export function unlessNull(part: Part, transform: Transform): Transform {
 /** Caches a function's result for each schema, so records of one shape keep sharing a schema. */
 export function perSchema<Derived>(derive: (schema: Schema) => Derived) {
   const known = new WeakMap<Schema, Derived>()
-  return (schema: Schema): Derived => getOrMake(known, schema, () => derive(schema))
+  return (schema: Schema): Derived => known.getOrInsertComputed(schema, () => derive(schema))
 }
 
 /** Applies `replace.null.with.default`. */
@@ -106,7 +105,7 @@ export function makeAssembler(annotationsOf: (from: Schema) => Annotations = bas
   const schemas = new WeakMap<Schema, Schema>()
   return ({ schema: from }: Data, members: readonly Member[]): Data => {
     if (from === null) return objectOf(members)
-    const schema = getOrMake(schemas, from, () =>
+    const schema = schemas.getOrInsertComputed(from, () =>
       structOf(
         annotationsOf(from),
         members.map(([name, { schema }]) => ({ name, schema: schema ?? TEXT })),

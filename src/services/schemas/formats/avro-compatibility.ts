@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type AvroEnum,
   type AvroField,
@@ -52,7 +51,7 @@ class Comparison {
 
   problems(reader: AvroType, writer: AvroType, at: string): readonly string[] {
     this.#step(1)
-    const compared = getOrMake(this.#compared, reader, () => new Map())
+    const compared = this.#compared.getOrInsertComputed(reader, () => new Map())
     const known = compared.get(writer)
     if (known !== undefined) return known
     compared.set(writer, [])
@@ -113,7 +112,7 @@ class Comparison {
   }
 
   #inUnion(reader: Union, writer: AvroType, at: string): readonly string[] {
-    const byName = getOrMake(this.#branches, reader, () => branchesByName(reader))
+    const byName = this.#branches.getOrInsertComputed(reader, () => branchesByName(reader))
     const keys = 'name' in writer ? new Set([fullName(writer), writer.name]) : ['']
     let closest: readonly string[] = []
     for (const key of keys) {
@@ -175,7 +174,7 @@ function branchesByName({ branches }: Union): ReadonlyMap<string, readonly AvroT
   const byName = new Map<string, AvroType[]>()
   for (const branch of branches) {
     const keys = 'name' in branch ? [fullName(branch), branch.name, ...branch.aliases] : ['']
-    for (const key of new Set(keys)) getOrMake(byName, key, () => []).push(branch)
+    for (const key of new Set(keys)) byName.getOrInsertComputed(key, () => []).push(branch)
   }
   return byName
 }

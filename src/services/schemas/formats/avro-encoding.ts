@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type ExactJson,
   excerpt,
@@ -182,7 +181,10 @@ function namedBranch(branches: readonly AvroType[], json: ExactJson) {
 const namesOfFields = new WeakMap<AvroRecord, ReadonlySet<string>>()
 
 function fieldNames(record: AvroRecord): ReadonlySet<string> {
-  return getOrMake(namesOfFields, record, () => new Set(record.fields.map(({ name }) => name)))
+  return namesOfFields.getOrInsertComputed(
+    record,
+    () => new Set(record.fields.map(({ name }) => name)),
+  )
 }
 
 /** A blank string converts to null, but only if no branch takes it as a string. */

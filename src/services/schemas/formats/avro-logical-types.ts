@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, JsonNumber, MAX_NUMBER_LENGTH } from '../../../base/json/exact-json.ts'
 import type { AvroType } from './avro-types.ts'
 
@@ -35,7 +34,7 @@ const attributes = new WeakMap<AvroType, ReadonlyMap<string, ExactJson>>()
 /** Finds an attribute in a cached map, since this runs for each value and types may have many. */
 function attribute(type: AvroType, key: string): ExactJson | undefined {
   if (type.kind === 'union' || type.properties.length === 0) return undefined
-  return getOrMake(attributes, type, () => new Map(type.properties)).get(key)
+  return attributes.getOrInsertComputed(type, () => new Map(type.properties)).get(key)
 }
 
 export function logicalTypeOf(type: AvroType): string | undefined {

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type ExactJson,
   type ExactObject,
@@ -303,7 +302,9 @@ const meanings = new WeakMap<NamedType, string>()
 
 /** What two definitions of a name must agree in. As in Java, docs and aliases may differ. */
 function meaningOf(type: NamedType): string {
-  return getOrMake(meanings, type, () => exactText(sortKeys([propertiesIn(type), contentOf(type)])))
+  return meanings.getOrInsertComputed(type, () =>
+    exactText(sortKeys([propertiesIn(type), contentOf(type)])),
+  )
 }
 
 function contentOf(type: NamedType): ExactJson {

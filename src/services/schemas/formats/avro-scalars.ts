@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, JsonNumber } from '../../../base/json/exact-json.ts'
 import { type DecimalType, decimalTypeOf, logicalTypeOf, timeTypeOf } from './avro-logical-types.ts'
 import { type AvroEnum, type AvroType, fullName } from './avro-types.ts'
@@ -98,8 +97,7 @@ const symbolIndexes = new WeakMap<AvroEnum, ReadonlyMap<ExactJson, number>>()
 
 function symbol(type: AvroEnum, value: ExactJson): Encoded {
   const { symbols } = type
-  const indexes = getOrMake(
-    symbolIndexes,
+  const indexes = symbolIndexes.getOrInsertComputed(
     type,
     () => new Map(symbols.map((each, at) => [each, at])),
   )

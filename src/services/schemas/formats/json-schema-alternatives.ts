@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { ExactJson } from '../../../base/json/exact-json.ts'
 import { type Constraint, flattenConstraints, type Schema } from './json-schema-constraints.ts'
 import type { Steps } from './json-schema-steps.ts'
@@ -32,7 +31,7 @@ export class Alternatives {
     keysOf: (discriminator: Discriminator) => Iterable<string> | undefined,
     steps: Steps,
   ): readonly Entry[] {
-    const { discriminator, byKey, others } = getOrMake(this.#indexes, schemas, () =>
+    const { discriminator, byKey, others } = this.#indexes.getOrInsertComputed(schemas, () =>
       indexOf(schemas, steps),
     )
     const keys = byKey.size === 0 ? [] : keysOf(discriminator)
@@ -66,7 +65,7 @@ function indexOf(schemas: readonly Schema[], steps: Steps): Index {
   const listed = schemas.map(({ constraints }) => listedValues(constraints, steps))
   const firstKeys = new Map<Discriminator, Set<string | undefined>>()
   for (const [name, values] of listed.flatMap((each) => [...each])) {
-    getOrMake(firstKeys, name, () => new Set()).add(values.keys().next().value)
+    firstKeys.getOrInsertComputed(name, () => new Set()).add(values.keys().next().value)
   }
   const [discriminator = null] =
     [...firstKeys].sort(([, left], [, right]) => right.size - left.size)[0] ?? []
@@ -76,7 +75,7 @@ function indexOf(schemas: readonly Schema[], steps: Steps): Index {
     const values = listed[entry[0]]?.get(discriminator)
     steps.take(values?.size ?? 1)
     if (values === undefined) others.push(entry)
-    else for (const key of values.keys()) getOrMake(byKey, key, () => []).push(entry)
+    else for (const key of values.keys()) byKey.getOrInsertComputed(key, () => []).push(entry)
   }
   return { discriminator, byKey, others }
 }

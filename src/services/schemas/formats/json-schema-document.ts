@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type ExactJson,
   type ExactObject,
@@ -188,7 +187,8 @@ export class Documents {
         resource.anchors.set(anchor, place)
     }
     const dynamic = $recursiveAnchor === true && json === resource.json ? '' : $dynamicAnchor
-    if (typeof dynamic === 'string') getOrMake(this.#dynamicAnchors, dynamic, () => []).push(place)
+    if (typeof dynamic === 'string')
+      this.#dynamicAnchors.getOrInsertComputed(dynamic, () => []).push(place)
     for (const [keyword, value] of Object.entries(json)) {
       if (DATA_KEYWORDS.includes(keyword) || typeof value !== 'object') continue
       const inner = pointer(at, keyword)

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { decimalText } from './decimal.ts'
 import { type Constraint, type Schema, schemasIn } from './json-schema-constraints.ts'
 import type { Steps } from './json-schema-steps.ts'
@@ -29,12 +28,12 @@ export class Equality {
 
   /** Returns a number that is equal for constraints that can differ only in their subschemas. */
   signatureOf(constraint: Constraint): number {
-    return getOrMake(this.#signatures, constraint, () => {
+    return this.#signatures.getOrInsertComputed(constraint, () => {
       const text =
         constraint.kind === 'unknown'
           ? constraint.text
           : `\n${constraint.kind} ${constraint.about} ${JSON.stringify(factsOf(constraint))}`
-      return getOrMake(this.#numbers, text, () => this.#numbers.size)
+      return this.#numbers.getOrInsertComputed(text, () => this.#numbers.size)
     })
   }
 
@@ -69,16 +68,14 @@ export class Equality {
 
   #pair(left: Part, right: Part, added: Pair[]): Pair {
     this.#steps.take(1)
-    return getOrMake(
-      getOrMake(this.#pairs, left, () => new Map()),
-      right,
-      () => {
+    return this.#pairs
+      .getOrInsertComputed(left, () => new Map())
+      .getOrInsertComputed(right, () => {
         const pair = { left, right, isEqual: true, outer: [] }
         this.#steps.take(2)
         if (left !== right) added.push(pair)
         return pair
-      },
-    )
+      })
   }
 }
 

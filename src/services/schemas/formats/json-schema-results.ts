@@ -1,5 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
-
 export type Problems = readonly string[]
 
 interface Entry {
@@ -27,7 +25,7 @@ export class Results<Subject> {
     check: () => Problems,
     circular: () => Problems,
   ): Problems {
-    const entries = getOrMake(this.#entries, subject, () => new Map<number, Entry>())
+    const entries = this.#entries.getOrInsertComputed(subject, () => new Map<number, Entry>())
     const known = entries.get(question)
     if (known?.problems !== undefined) return known.problems
     if (known !== undefined) {

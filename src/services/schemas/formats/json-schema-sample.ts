@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, exactText, isExactObject, isList } from '../../../base/json/exact-json.ts'
 import { Alternatives } from './json-schema-alternatives.ts'
 import {
@@ -175,9 +174,9 @@ class Search {
     const found = new Map<string, ExactJson[]>()
     const membersOf = (names: Iterable<string>) =>
       [...names].flatMap((name) =>
-        getOrMake(found, name, () => [...firstOf(valuesOf(name), 1)]).map(
-          (value) => [name, value] as const,
-        ),
+        found
+          .getOrInsertComputed(name, () => [...firstOf(valuesOf(name), 1)])
+          .map((value) => [name, value] as const),
       )
     if ([...required].some((name) => membersOf([name]).length === 0)) return
     const objectWith = (optional: Iterable<string>, size: number) => {

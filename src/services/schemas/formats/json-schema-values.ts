@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { ExactJson } from '../../../base/json/exact-json.ts'
 import { compareDecimals, decimalOf, isInteger, magnitude, scaleDecimal, ZERO } from './decimal.ts'
 import { Alternatives, type Discriminator, listedValues } from './json-schema-alternatives.ts'
@@ -51,7 +50,7 @@ export class ValueSets {
         [],
       )
     const [only, second] = schemas
-    return only && !second ? getOrMake(this.#ofSchemas, only, make) : make()
+    return only && !second ? this.#ofSchemas.getOrInsertComputed(only, make) : make()
   }
 
   /**
@@ -68,31 +67,31 @@ export class ValueSets {
           .join(),
       )
       .join(' ')
-    return getOrMake(this.#sets, key, () => {
+    return this.#sets.getOrInsertComputed(key, () => {
       this.steps.take(STEPS_PER_SET + all.length)
       return new Values(this, all, settled)
     })
   }
 
   idOf(constraint: Constraint): number {
-    return getOrMake(this.#ids, constraint, () => this.#ids.size)
+    return this.#ids.getOrInsertComputed(constraint, () => this.#ids.size)
   }
 
   typed(types: number): Constraint {
-    return getOrMake(this.#derived, `type ${types}`, () =>
+    return this.#derived.getOrInsertComputed(`type ${types}`, () =>
       deriveConstraint({ kind: 'type', types }),
     )
   }
 
   having(name: string): Constraint {
-    return getOrMake(this.#derived, `required ${name}`, () =>
+    return this.#derived.getOrInsertComputed(`required ${name}`, () =>
       deriveConstraint({ kind: 'required', names: [name], withDefault: new Set() }, TYPE.object),
     )
   }
 
   /** Returns a constraint that excludes all `schemas` of `source`, but the one at `except`. */
   noneOf(source: Constraint, schemas: readonly Schema[], except = -1): Constraint {
-    return getOrMake(this.#derived, `not ${this.idOf(source)} ${except}`, () =>
+    return this.#derived.getOrInsertComputed(`not ${this.idOf(source)} ${except}`, () =>
       deriveConstraint({ kind: 'not', schemas, except }),
     )
   }
@@ -122,7 +121,7 @@ export class Values {
       const known =
         each.kind === 'unevaluated' ? asAdditional(each, 'laxer', sets.steps) : undefined
       for (const one of known ? [each, known] : [each])
-        getOrMake(this.#byKind, one.kind, () => []).push(one)
+        this.#byKind.getOrInsertComputed(one.kind, () => []).push(one)
     }
     this.required = new Set(this.all('required').flatMap(({ names }) => names))
     sets.steps.take(this.required.size)
@@ -146,7 +145,7 @@ export class Values {
     if (this.#bySignature === undefined) {
       this.#bySignature = new Map()
       for (const each of this.constraints)
-        getOrMake(this.#bySignature, equality.signatureOf(each), () => []).push(each)
+        this.#bySignature.getOrInsertComputed(equality.signatureOf(each), () => []).push(each)
     }
     const alike = this.#bySignature.get(equality.signatureOf(constraint)) ?? []
     return alike.some((each) => equality.areEqual(each, constraint))

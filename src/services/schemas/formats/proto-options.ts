@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { InvalidSchema } from './format.ts'
 import {
   type Constant,
@@ -90,7 +89,7 @@ export class Options {
   #interpretAll(elements: readonly Element[], kind: Kind, container: Container): void {
     for (const element of elements) {
       if (element.options.length === 0 && element.encodedOptions === undefined) continue
-      const type = getOrMake(this.#types, kind, () =>
+      const type = this.#types.getOrInsertComputed(kind, () =>
         this.#symbols.type(`.google.protobuf.${kind}Options`),
       )
       if (type?.kind === 'message') this.#interpret(element, type, this.#symbols.scopeOf(container))
@@ -219,7 +218,7 @@ export function defaultOf(field: Field): Constant | undefined {
 
 function merge(values: Values, more: Values): void {
   for (const [field, added] of more) {
-    const list = getOrMake(values, field, () => [])
+    const list = values.getOrInsertComputed(field, () => [])
     for (const value of added) {
       const [first] = list
       if (field.label === 'repeated') list.push(value)

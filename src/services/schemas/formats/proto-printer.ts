@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import { InvalidSchema } from './format.ts'
 import {
   byNumber,
@@ -95,7 +94,7 @@ class Printer {
     this.#reserved(message, MAX_FIELD_NUMBER)
     this.#optionSection(message)
     const fields = this.#inOrder(message.fields, byNumber)
-    const oneofs = groupBy(fields, ({ oneof }) => oneof)
+    const oneofs = Map.groupBy(fields, ({ oneof }) => oneof)
     this.#section(oneofs.get(undefined) ?? [], (each) => this.#field(each))
     this.#section(
       [...oneofs].flatMap(([oneof, members]) => (oneof ? [{ oneof, members }] : [])),
@@ -126,7 +125,7 @@ class Printer {
   }
 
   #extensions({ extensions }: Container): void {
-    const byExtendee = groupBy(extensions, ({ extendee, extendeeName = '' }) =>
+    const byExtendee = Map.groupBy(extensions, ({ extendee, extendeeName = '' }) =>
       this.#nameOf({ type: extendee, typeName: extendeeName }),
     )
     this.#section([...byExtendee], ([name, fields]) => {
@@ -228,7 +227,7 @@ class Printer {
   }
 
   #messageValue(fields: readonly Option[]): void {
-    this.#list('{}', [...groupBy(fields, ({ name }) => name)], ([name, items]) => {
+    this.#list('{}', [...Map.groupBy(fields, ({ name }) => name)], ([name, items]) => {
       this.#write(`${name}: `)
       const [first] = items
       if (first !== undefined && items.length === 1) this.#value(first.value)
@@ -301,7 +300,7 @@ class Printer {
  * but not a map, so an entry before another message stays spelled out unless `mayRenumber`.
  */
 function foldedEntries(file: ProtoFile, mayRenumber: boolean): ReadonlySet<Message> {
-  const uses = groupBy(fieldsIn(file), ({ type }) => type)
+  const uses = Map.groupBy(fieldsIn(file), ({ type }) => type)
   const folded = new Set<Message>()
   for (const message of messagesIn(file)) {
     const own = new Set(message.fields.filter(isPlainMap).map(({ type }) => type))

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { InvalidSchema } from './format.ts'
 import {
   type Container,
@@ -107,7 +106,7 @@ export class Symbols {
   }
 
   #child(parent: Scope, name: string): Scope {
-    return getOrMake(parent.children, name, () => {
+    return parent.children.getOrInsertComputed(name, () => {
       const fullName = joined(parent.fullName, name)
       this.#count(fullName)
       return { fullName, parent, children: new Map() }
@@ -123,7 +122,9 @@ export class Symbols {
       const extendee = this.#used(field.extendeeName, scope)
       if (extendee?.kind !== 'message') continue
       field.extendee = extendee
-      getOrMake(this.#extensions, extendee.fullName, () => new Map()).set(field.number, field)
+      this.#extensions
+        .getOrInsertComputed(extendee.fullName, () => new Map())
+        .set(field.number, field)
     }
   }
 

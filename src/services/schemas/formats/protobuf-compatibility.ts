@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type Container,
   type Element,
@@ -88,7 +87,7 @@ class Comparison {
   }
 
   #messages(reader: Message, writer: Message): void {
-    const compared = getOrMake(this.#compared, reader, () => new Set())
+    const compared = this.#compared.getOrInsertComputed(reader, () => new Set())
     if (reader === writer || compared.has(writer)) return
     compared.add(writer)
     const name = localName(reader)
@@ -119,7 +118,7 @@ class Comparison {
     const origins = new Map<Element, Set<Element>>()
     for (const { oneof, number } of reader.fields) {
       const old = oldFields.get(number)
-      if (oneof && old) getOrMake(origins, oneof, () => new Set()).add(old.oneof ?? old)
+      if (oneof && old) origins.getOrInsertComputed(oneof, () => new Set()).add(old.oneof ?? old)
     }
     for (const [oneof, from] of origins) {
       if (from.size === 1) continue

@@ -1,5 +1,4 @@
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { packedIndexes } from '../../../records/schema-ids.ts'
 import type { RecordType } from './format.ts'
 import { MismatchError } from './mismatch.ts'
@@ -125,7 +124,7 @@ const countedMessages = new WeakMap<Container, readonly Message[]>()
  * groups have an index only if the schema was given as a descriptor, not as text.
  */
 function referableMessages(container: Container, { text }: ProtoFile): readonly Message[] {
-  return getOrMake(countedMessages, container, () =>
+  return countedMessages.getOrInsertComputed(container, () =>
     container.messages.filter(({ isImplicit }) => text === undefined || !isImplicit),
   )
 }

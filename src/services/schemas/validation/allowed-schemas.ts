@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import {
   RECORD_NAME_STRATEGY,
   type SubjectNameStrategy,
@@ -74,8 +73,8 @@ export class AllowedSchemas {
     const names = `the ${part} names the schema ${id}`
     let reason: string | undefined
     // The same id stands for another schema in each context.
-    for (const [context, own] of groupBy(versions, ({ subject }) => contextOf(subject))) {
-      const bySubject = groupBy(own, ({ subject }) => subject)
+    for (const [context, own] of Map.groupBy(versions, ({ subject }) => contextOf(subject))) {
+      const bySubject = Map.groupBy(own, ({ subject }) => subject)
       const under = (subject: string) =>
         bySubject.get(stored.aliased(subject)) ?? bySubject.get(stored.aliased(context + subject))
       const first = own[0]!

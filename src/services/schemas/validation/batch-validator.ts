@@ -1,5 +1,4 @@
 import { errorText } from '../../../base/error-text.ts'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicConfig } from '../../../config/topic-config.ts'
 import type { StartWorker } from '../../../env/env.ts'
@@ -141,7 +140,9 @@ export class BatchValidator {
   #sourceOf(allowed: Allowed): SchemaSource {
     const { schema } = allowed
     const { stored } = this.#schemas
-    return getOrMake(this.#sources, allowed, () => sourceOf(stored, schema.subject, schema))
+    return this.#sources.getOrInsertComputed(allowed, () =>
+      sourceOf(stored, schema.subject, schema),
+    )
   }
 }
 

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type ExactJson,
   exactText,
@@ -35,10 +34,10 @@ export class Payloads {
   decode({ payload, type }: Envelope, marked: SourceColumns | undefined): Decoded | Unreadable {
     const json = marked ? withoutStandIns(payload, marked) : payload
     if (type?.fields === undefined) return { json: exactText(json), type: undefined }
-    const dataType = getOrMake(this.#types, type, () => {
+    const dataType = this.#types.getOrInsertComputed(type, () => {
       this.#findTextDecimals(type, '')
       const made = dataTypeOf(type, new TypeBudget())
-      return getOrMake(this.#distinct, JSON.stringify(made), () => made)
+      return this.#distinct.getOrInsertComputed(JSON.stringify(made), () => made)
     })
     try {
       return { json: checkedText(json, type), type: dataType }

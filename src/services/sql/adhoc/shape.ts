@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { foldName, isQuotable, quoteName } from '../engine/quoting.ts'
 import type { DataType } from '../topics/data-type.ts'
 import { UNKNOWN } from '../topics/json-schema-values.ts'
@@ -68,7 +67,7 @@ export class Shape {
     } else if (type.kind === 'struct') {
       this.kinds |= Kind.OBJECT
       for (const [name, each] of type.fields) {
-        getOrMake(this.fields, name, () => new Field(name)).shape.declare(each)
+        this.fields.getOrInsertComputed(name, () => new Field(name)).shape.declare(each)
       }
     } else {
       this.kinds |= type.kind === 'list' ? Kind.ARRAY : Kind.MAP

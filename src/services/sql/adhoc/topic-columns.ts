@@ -1,6 +1,5 @@
 // The columns of a topic, as SQL over the rows that `TopicRows` has made.
 
-import { groupBy } from '../../../base/group-by.ts'
 import { foldName, quoteName, quoteText } from '../engine/quoting.ts'
 import { COLUMNS_HEADER } from '../topics/source-columns.ts'
 import { MAX_COLUMNS } from './json-scanner.ts'
@@ -37,7 +36,7 @@ export class TopicColumns {
     this.#rows = rows
     this.#needs = needs
     const fields = [...rows.scanner.root.fields.values()]
-    const alike = groupBy(fields, ({ name }) => foldName(columnName(name)))
+    const alike = Map.groupBy(fields, ({ name }) => foldName(columnName(name)))
     const reserved = new Set<string>(RECORD_COLUMNS)
     const taken = new Set([...reserved, ...alike.keys()])
     const numbered = (name: string) => {

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts'
 import { didYouMean } from '../../../base/nearest.ts'
 import { once } from '../../../base/once.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -17,7 +16,9 @@ export class TopicNames {
   /** The cluster is asked for its topics only when they are first needed. */
   constructor(client: KafkaClient, mayRead: MayRead = () => true) {
     this.#mayRead = mayRead
-    this.#all = once(async () => groupBy(await listTopics(client), ({ name }) => foldName(name)))
+    this.#all = once(async () =>
+      Map.groupBy(await listTopics(client), ({ name }) => foldName(name)),
+    )
   }
 
   /** Resolves to the topics whose names equal this one except for case, which DuckDB ignores. */

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
 import type { CompiledFile } from '../../schemas/formats/proto-compiler.ts'
 import { type Field, type Message, mapOf } from '../../schemas/formats/proto-file.ts'
 import { textOf } from '../../schemas/formats/proto-literals.ts'
@@ -43,7 +42,7 @@ const SCALAR_TYPES: Readonly<Record<string, string>> = {
 export function protobufValues(compiled: CompiledFile): ValueSchema {
   const types = new Map<Message, DataType>()
   const typeOf = (message: Message) =>
-    getOrMake(types, message, () => messageType(message, new TypeBudget()))
+    types.getOrInsertComputed(message, () => messageType(message, new TypeBudget()))
   const [only, another] = compiled.file.messages
   return {
     type: only === undefined || another !== undefined ? undefined : typeOf(only),

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../base/group-by.ts'
 import { hasBatches } from '../../../../client/cleaned-tails.ts'
 import { type FetchedPartition, fetchFrom } from '../../../../client/fetcher.ts'
 import { isRetriable, type KafkaClient } from '../../../../client/kafka-client.ts'
@@ -97,7 +96,7 @@ export class Fetcher {
         places.set(partitionKey({ topic: name ?? '', partition }), { topicId, leaderId })
       }
     }
-    const byLeader = groupBy(cursors, (cursor) => {
+    const byLeader = Map.groupBy(cursors, (cursor) => {
       const place = places.get(partitionKey(cursor))
       if (place === undefined) return -1
       // A topic that was created again has other records at the same offsets.

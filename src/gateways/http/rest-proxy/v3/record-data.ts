@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import type { StoredSchema } from '../../../../services/schemas/schema.ts'
 import type { Call } from '../call.ts'
 import type { Fields } from '../fields.ts'
@@ -61,7 +60,7 @@ export class DataReader {
 
   #schemaOf(fields: Fields, side: string, type: Type | undefined): Promise<StoredSchema> {
     const key = [side, type, ...SCHEMA_FIELDS.map((name) => fields.json(name))].join()
-    return getOrMake(this.#schemas, key, () => {
+    return this.#schemas.getOrInsertComputed(key, () => {
       const lookUp = () => this.#lookUp(fields, side, type)
       const found = this.#last.then(lookUp, lookUp)
       this.#last = found

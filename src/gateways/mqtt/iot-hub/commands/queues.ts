@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { DAY_MS, MINUTE_MS } from '../../../../config/keys/row.ts'
@@ -182,7 +181,7 @@ export class CommandQueues {
   }
 
   #add(deviceId: string, command: Waiting): boolean {
-    const queue = getOrMake(this.#queues, deviceId, () => [])
+    const queue = this.#queues.getOrInsertComputed(deviceId, () => [])
     // Records come again if the reading was interrupted.
     const last = queue.findLast(({ partition }) => partition === command.partition)
     if (last !== undefined && last.offset >= command.offset) return false

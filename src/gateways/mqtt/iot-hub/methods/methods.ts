@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { parsedJson } from '../../../../base/json/json.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { othersTurn } from '../../../../env/pause.ts'
@@ -53,7 +52,7 @@ export class Methods {
       const limits = `${MAX_CALLS_OF_DEVICE} for a device and ${MAX_CALLS} for a node`
       throw new HubError('ThrottlingException', `too many methods are running: at most ${limits}`)
     }
-    const own = getOrMake(this.#calls, deviceId, () => new Set())
+    const own = this.#calls.getOrInsertComputed(deviceId, () => new Set())
     const entry: { wake?: () => void } = {}
     let isLate = connectMs === 0
     const timer = hub.context.env.clock.after(connectMs, () => {

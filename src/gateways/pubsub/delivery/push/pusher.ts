@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../base/group-by.ts'
 import { pushAll } from '../../../../base/push-all.ts'
 import { MIB } from '../../../../config/keys/row.ts'
 import type { OutgoingHttp, Timer } from '../../../../env/env.ts'
@@ -74,7 +73,7 @@ export class Pusher implements Subscriber {
 
   take(messages: readonly Leased[]): void {
     const { isOrdered } = this.#subscription
-    const sequences = groupBy(
+    const sequences = Map.groupBy(
       messages,
       (message) => (isOrdered && orderingKeyOf(message)) || message,
     )

@@ -1,6 +1,5 @@
 /** Translates an Avro schema into a Connect schema and a reader for its data. */
 
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { isExactObject, JsonNumber } from '../../../../base/json/exact-json.ts'
 import { MAX_NESTED } from '../../../../base/json/json.ts'
 import { jsonToAvro } from '../../../schemas/formats/avro-encoding.ts'
@@ -204,7 +203,7 @@ function withDefault(
   { schema, read }: TypedReader,
   field: AvroRecord['fields'][number],
 ): TypedReader {
-  const defaultValue = getOrMake(defaults, field, () => {
+  const defaultValue = defaults.getOrInsertComputed(field, () => {
     if (field.defaultValue === undefined || schema.isOptional) return null
     try {
       return read(new Input(jsonToAvro(field.type, field.defaultValue, 'standard')))

@@ -1,5 +1,4 @@
 import { isUtf8 } from 'node:buffer'
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { type ExactJson, isExactObject } from '../../../../base/json/exact-json.ts'
 import { once } from '../../../../base/once.ts'
 import type { Logger } from '../../../../env/env.ts'
@@ -31,7 +30,7 @@ export function jsonConverter(config: Config, setting: string, logger?: Logger):
   return {
     toBytes(_topic, { schema, value }) {
       if (schema !== null) {
-        return getOrMake(writers, schema, () => writer(schema, hasSchemas, style))(value)
+        return writers.getOrInsertComputed(schema, () => writer(schema, hasSchemas, style))(value)
       }
       if (value === null) return null
       const text = schemalessText(value)

@@ -1,5 +1,4 @@
 /** Shared code of the converters that write Confluent's wire format. */
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { keepNewest } from '../../../../base/keep-newest.ts'
 import type { Schema, Value } from '../../data/schema.ts'
 import { ConnectError, DataError } from '../../errors.ts'
@@ -53,11 +52,11 @@ export function framedWriter(
     if (schema === null) {
       throw new DataError(`${format.name} needs a schema: set ${part}.converter to JsonConverter`)
     }
-    const ofTopics = getOrMake(encoders, schema, () => new Map())
+    const ofTopics = encoders.getOrInsertComputed(schema, () => new Map())
     let known = ofTopics.get(topic)
     if (typeof known === 'function') return known(value)
     if (known === undefined) {
-      const keptOfTopics = getOrMake(kept, schema, () => new Map<string, Encode>())
+      const keptOfTopics = kept.getOrInsertComputed(schema, () => new Map<string, Encode>())
       known = encoderOf(topic, schema).catch(
         (error: unknown) => kept.get(schema)?.get(topic) ?? Promise.reject(error),
       )

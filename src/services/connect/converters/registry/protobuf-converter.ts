@@ -1,5 +1,4 @@
 /** Fields keep their names from the .proto file, and a `oneof` is flattened into its message. */
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { once } from '../../../../base/once.ts'
 import { compile } from '../../../schemas/formats/proto-compiler.ts'
 import { type Field, type Message, mapOf } from '../../../schemas/formats/proto-file.ts'
@@ -54,7 +53,7 @@ export function protobufConverter(
       const readers = new Map<Message, TypedReader<Values>>()
       return (data) => {
         const [message, bytes] = readIndexes(compiled, data)
-        const reader = getOrMake(readers, message, () =>
+        const reader = readers.getOrInsertComputed(message, () =>
           new Translation(warnOfCut).message(message),
         )
         const value = reader.read(decodeMessage(message, bytes, compiled.symbols))

@@ -3,7 +3,6 @@
  * converter, null differs from zero, and a field keeps its number in all versions.
  */
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { compile } from '../../../schemas/formats/proto-compiler.ts'
 import type { Message } from '../../../schemas/formats/proto-file.ts'
 import { withSchemaId } from '../../../schemas/wire-format.ts'
@@ -174,7 +173,7 @@ class MessageBuilder {
     if (schema.type === 'struct' || schema.type === 'map') {
       // Fields share a message if they differ only in whether they may be null.
       const shape = schemaText({ ...schema, isOptional: true, defaultValue: null })
-      return getOrMake(this.#nested, shape, () => this.#message(schema))
+      return this.#nested.getOrInsertComputed(shape, () => this.#message(schema))
     }
     const scalar = SCALAR_TYPES[schema.type]
     const wraps = schema.isOptional && this.#file.config['wrapper.for.nullables'] === 'true'
@@ -209,7 +208,7 @@ class MessageBuilder {
   }
 
   #numberOf(name: string): number {
-    return getOrMake(this.#numbers, name, () => ++this.#lastNumber)
+    return this.#numbers.getOrInsertComputed(name, () => ++this.#lastNumber)
   }
 
   #fieldName(given: string): string {

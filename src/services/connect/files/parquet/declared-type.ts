@@ -1,5 +1,4 @@
 /** Maps Connect schemas to column types, and values to the JSON in which they are buffered. */
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { plainDecimal, unscaledOf } from '../../data/decimals.ts'
 import { INFINITE_DAYS, INFINITE_UNITS } from '../../data/infinities.ts'
 import type { JsonStyle, JsonWriter } from '../../data/json-text.ts'
@@ -35,7 +34,9 @@ const portableTypes = new WeakMap<Schema, ColumnType>()
  * text. It also fails on infinity in milliseconds, so other timestamps get microseconds.
  */
 export function declaredType(schema: Schema, isPortable: boolean): ColumnType {
-  return getOrMake(isPortable ? portableTypes : types, schema, () => typeOf(schema, 0, isPortable))
+  return (isPortable ? portableTypes : types).getOrInsertComputed(schema, () =>
+    typeOf(schema, 0, isPortable),
+  )
 }
 
 function typeOf(schema: Schema, depth: number, isPortable: boolean): ColumnType {

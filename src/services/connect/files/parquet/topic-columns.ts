@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { isObject, type Json } from '../../../../base/json/json.ts'
 import { keepNewest } from '../../../../base/keep-newest.ts'
 import { unknownVersion } from '../plan.ts'
@@ -38,7 +37,7 @@ export class TopicColumns {
   }
 
   of(topic: string): Types {
-    return getOrMake(this.#types, topic, () => {
+    return this.#types.getOrInsertComputed(topic, () => {
       keepNewest(this.#types, MAX_TOPICS)
       const stored = fieldsIn(this.#state.read(topic)?.['columns'] ?? [])
       if (stored.get(VALUE)?.kind === 'null') stored.set(VALUE, structOf(new Map()))

@@ -2,8 +2,6 @@
  * Debezium sends a changed key as a delete and a create, whose unchanged TOAST values are only in
  * the old row. So the sink gives that row the new key, where the order of the records allows it.
  */
-import { getOrMake } from '../../../../base/get-or-make.ts'
-import { groupBy } from '../../../../base/group-by.ts'
 import { parseExactJson } from '../../../../base/json/exact-json.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
 import { headerBytes } from '../../converters/java-text.ts'
@@ -66,7 +64,7 @@ function pairs(deletes: readonly SinkRecord[], records: readonly SinkRecord[]) {
   const waiting = new Map<string, SinkRecord[]>()
   for (const record of deletes.toReversed()) {
     const change = JSON.stringify([record.origin.topic, own(record), headerOf(record, NEW_KEY)])
-    getOrMake(waiting, change, () => []).push(record)
+    waiting.getOrInsertComputed(change, () => []).push(record)
   }
   const partners = new Map<SinkRecord, SinkRecord>()
   for (const create of records) {
@@ -84,7 +82,7 @@ function pairs(deletes: readonly SinkRecord[], records: readonly SinkRecord[]) {
  */
 function interleaved(records: readonly SinkRecord[], partners: Map<SinkRecord, SinkRecord>) {
   const partitionOf = ({ origin }: SinkRecord) => partitionKey(origin)
-  const stacks = groupBy(records.toReversed(), partitionOf)
+  const stacks = Map.groupBy(records.toReversed(), partitionOf)
   const ordered: SinkRecord[] = []
   const waiting = new Set<SinkRecord>()
   const ready = [...stacks.values()]

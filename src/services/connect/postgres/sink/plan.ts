@@ -5,7 +5,6 @@
  * foreign key, a unique index or a trigger. Of several changes that would put one key twice into a
  * statement, the last is kept, unless a trigger may want to see each.
  */
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { Rows } from './rows.ts'
 import type { Column, Row, Table } from './table.ts'
 import type { Change } from './target.ts'
@@ -69,7 +68,7 @@ export class Planner {
   }
 
   add(change: Change): void {
-    const state = getOrMake(this.#states, change.table.oid, newState)
+    const state = this.#states.getOrInsertComputed(change.table.oid, newState)
     if (change.kind === 'truncate') {
       this.#truncate(change, state)
       return

@@ -1,6 +1,5 @@
 /** The task's status: counts of the records that the config has it skip, and its notices. */
 
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { RESTART } from '../../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import type { TaskContext } from '../../plugins/task.ts'
@@ -58,7 +57,7 @@ export class Progress {
   }
 
   #warn(column: string, warning: Warning): void {
-    const places = getOrMake(this.#warned, warning, () => new Set())
+    const places = this.#warned.getOrInsertComputed(warning, () => new Set())
     if (places.has(column) || places.has(MORE)) return
     places.add(JSON.stringify([...places, column]).length > MAX_CHARACTERS ? MORE : column)
     this.#context.logger.warn({ column }, WARNINGS[warning][1])

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util'
-import { groupBy } from '../../../../base/group-by.ts'
 import type { JsonObject } from '../../../../base/json/json.ts'
 import { isHarm, type Notice } from '../../../notices/notice.ts'
 import type { TaskContext } from '../../plugins/task.ts'
@@ -60,7 +59,7 @@ export class Progress {
 
   #showNotices(): void {
     const all = [...this.#lasting.values(), ...[...this.#rechecked.values()].flat()]
-    const kinds = [...groupBy(all, ({ kind }) => kind).values()]
+    const kinds = [...Map.groupBy(all, ({ kind }) => kind).values()]
     const shown = new Set(kinds.flatMap((ofKind) => ofKind.slice(-MAX_SHOWN)))
     const more = all.length - shown.size
     const rest = { isRechecked: true, ...adviceOf('the log', `The log has ${more} more warnings.`) }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../base/group-by.ts'
 import type { NoticeKind } from '../../../notices/kinds.ts'
 import { type Notice, noticeOf, type Parts } from '../../../notices/notice.ts'
 import { nameOf } from './catalog.ts'
@@ -92,7 +91,7 @@ function noticesOfUnpublished(unpublished: readonly ListedTable[], settings: Set
     filter.included.length > 0 ||
     nameOf(table) === signalTable ||
     (publicationMode === 'filtered' && table.isLogged)
-  return [...groupBy(unpublished, isAskedFor)].flatMap(([isMissed, tables]) =>
+  return [...Map.groupBy(unpublished, isAskedFor)].flatMap(([isMissed, tables]) =>
     about(isMissed ? 'missing-changes' : 'advice', tables.map(nameOf), (names) => ({
       text: `The publication ${publication} lacks ${names}: no changes are sent.`,
       choices: isMissed ? [`Publish them, each with a replica identity. ${REPUBLISH}`] : [],

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { SNAPSHOT } from '../../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import type { Data, StructSchema, Value } from '../../data/schema.ts'
@@ -259,7 +258,7 @@ export class Table {
 
   #warnOfLoss(index: number, text: string): void {
     const { settings, warn } = this.#context
-    const notice = getOrMake(this.#losses, text, () =>
+    const notice = this.#losses.getOrInsertComputed(text, () =>
       noticeOfLoss(settings, nameOf(this.description), this.#nameOf(index), text),
     )
     warn(notice, this.description.oid)

@@ -1,5 +1,4 @@
 import { errorText } from '../../../../base/error-text.ts'
-import { groupBy } from '../../../../base/group-by.ts'
 import { pause } from '../../../../env/pause.ts'
 import { simpleName } from '../../plugins/names.ts'
 import type { SourceTask } from '../../plugins/task.ts'
@@ -28,7 +27,7 @@ export async function createEmptyTopics(
   for (; source.tables && !isEnded(); await pause(context.clock, INTERVAL_MS)) {
     const all = source.tables()
     const added = all.length > MAX_TABLES ? [] : all.filter(({ topic }) => !done.has(topic))
-    for (const [topic, tables] of groupBy(added, (table) => routeOf(table.topic).topic)) {
+    for (const [topic, tables] of Map.groupBy(added, (table) => routeOf(table.topic).topic)) {
       if (isEnded()) return
       const hasKeys = tables.every(({ hasKey }) => hasKey)
       try {

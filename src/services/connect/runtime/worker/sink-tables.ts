@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../base/group-by.ts'
 import type { JsonObject } from '../../../../base/json/json.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
@@ -60,7 +59,7 @@ export class SinkTables {
     { readsTables, skipsTombstones }: SinkTask,
   ): Promise<void> {
     const { client } = this.#run
-    for (const [topic, own] of groupBy(positions, ({ topic }) => topic)) {
+    for (const [topic, own] of Map.groupBy(positions, ({ topic }) => topic)) {
       const table = this.#tableOf(topic, false)
       const cleanup = await cleanupOf(client, topic)
       if (readsTables || cleanup?.isCompacted) table.isTable = true
@@ -93,7 +92,7 @@ export class SinkTables {
   advance(partitions: Iterable<Position & PartitionProgress>, hasReadAll: boolean): void {
     const { context, reporter } = this.#run
     const findings: Finding[] = []
-    for (const [topic, own] of groupBy([...partitions], ({ topic }) => topic)) {
+    for (const [topic, own] of Map.groupBy([...partitions], ({ topic }) => topic)) {
       const { reading, isTable } = this.#tableOf(topic, false)
       reading.advance(own, context.clock.now())
       reading.hasCaughtUp ||= hasReadAll

@@ -1,7 +1,6 @@
 /** Watches the topics that stand for a source's tables, whose start a new reader needs. */
 
 import { errorText } from '../../../../base/error-text.ts'
-import { groupBy } from '../../../../base/group-by.ts'
 import { inChunks } from '../../../../base/in-chunks.ts'
 import { describeConfigs, ResourceType } from '../../../../client/configs.ts'
 import { listOffsets, OffsetTime, PARTITIONS_PER_REQUEST } from '../../../../client/offsets.ts'
@@ -79,7 +78,10 @@ export class TableTopics {
     const { client, writer, reporter, context } = this.#run
     const used = new Set(writer.entries.all('topic').map(({ id }) => id['topic']))
     const all = used.size === 0 ? [] : await listTopics(client)
-    const tables = groupBy(this.#source.tables?.() ?? [], ({ topic }) => this.#routeOf(topic).topic)
+    const tables = Map.groupBy(
+      this.#source.tables?.() ?? [],
+      ({ topic }) => this.#routeOf(topic).topic,
+    )
     // The events of an outbox do not add up to a table.
     const hasOutbox = this.#run.task.plan.transforms.some((one) => one.className === EVENT_ROUTER)
     const topics = all.filter(

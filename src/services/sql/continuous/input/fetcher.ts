@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { BrokerError } from '../../../../client/broker-error.ts'
 import { fetchFrom } from '../../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
@@ -140,7 +139,7 @@ export class Fetcher {
         this.#feeds.map(({ topic }) => topic),
       )
       for (const [topic, topicId] of leaders.topicIds) {
-        if (getOrMake(this.#topicIds, topic, () => topicId) === topicId) continue
+        if (this.#topicIds.getOrInsertComputed(topic, () => topicId) === topicId) continue
         // A temporary error ends this attempt, and the next decides what the new topic means.
         const reason = `the topic ${topic} was deleted and created again`
         this.#failure ??= new BrokerError(ErrorCode.OFFSET_NOT_AVAILABLE, reason)

@@ -1,5 +1,4 @@
 // The first value of a row is empty if the row can have no partner, as with a key that is NULL.
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { NameMap } from '../../../../base/name-map.ts'
 import { NO_WATERMARK } from '../plan/window-spec.ts'
 import { Operator } from './operator.ts'
@@ -59,7 +58,7 @@ export class IntervalJoin extends Operator<
       this.#pad(origin, side, cells)
       return
     }
-    const sides = getOrMake(this.states, key, () => [emptyList<Kept>(), emptyList<Kept>()])
+    const sides = this.states.getOrInsertComputed(key, () => [emptyList<Kept>(), emptyList<Kept>()])
     const kept: Kept = [
       time,
       cells,
@@ -118,7 +117,7 @@ export class RegularJoin extends Operator<Multiset[]> {
     this.#last = row
     const fresh = (): Multiset[] => [emptyList(), emptyList()]
     const canMatch = row.values[0] !== ''
-    const sides = canMatch ? getOrMake(this.states, key, fresh) : fresh()
+    const sides = canMatch ? this.states.getOrInsertComputed(key, fresh) : fresh()
     const isEmpty = (index: number) => itemAt(sides[index]!, 0) === undefined
     const wasEmpty = isEmpty(side)
     const [ownPadding, otherPadding] = [this.#paddings[side], this.#paddings[1 - side]]

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { NameMap } from '../../../../base/name-map.ts'
 import { OWN_KEY } from '../plan/relation.ts'
 import { type Row, withFormerCells } from './rows.ts'
@@ -44,7 +43,8 @@ export class LatestRows extends Updating<Latest> {
 
   protected override keep(key: string, latest: Latest): void {
     this.states.set(key, latest)
-    if (isIndexed(latest[0])) recount(getOrMake(this.#written, latest[0], emptyList), key, 1)
+    if (isIndexed(latest[0]))
+      recount(this.#written.getOrInsertComputed(latest[0], emptyList), key, 1)
   }
 
   protected override forget(key: string): void {

@@ -1,5 +1,3 @@
-import { getOrMake } from '../../../../base/get-or-make.ts'
-import { groupBy } from '../../../../base/group-by.ts'
 import type { Accumulator } from './accumulators.ts'
 import { lastMicrosecondOf, Operator } from './operator.ts'
 import type { Origin, Row } from './rows.ts'
@@ -77,7 +75,7 @@ export class Over extends Operator<Partition, Due> {
     else {
       // The order of equal times must not depend on the order of fetches.
       rows.sort((left, right) => left[4] - right[4])
-      for (const peers of groupBy(rows, (row) => row[1]).values()) this.#add(peers)
+      for (const peers of Map.groupBy(rows, (row) => row[1]).values()) this.#add(peers)
     }
     for (const key of checked) {
       const until = (this.states.get(key)?.[1] ?? -Infinity) + this.#keptFor
@@ -95,7 +93,7 @@ export class Over extends Operator<Partition, Due> {
   /** Adds rows with the same key and time. A RANGE frame of each of them includes them all. */
   #add(peers: readonly Waiting[]): void {
     const [time, key] = peers[0]!
-    const partition = getOrMake(this.states, key, () => this.#newPartition(time, key))
+    const partition = this.states.getOrInsertComputed(key, () => this.#newPartition(time, key))
     const frames = partition[2]
     partition[1] = time
     for (const row of peers) this.#slide(frames, true, time, row[3])

@@ -1,5 +1,4 @@
 // The first value of a row is its sort key: a text that sorts as its ORDER BY says.
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import type { Row } from './rows.ts'
 import { emptyList, insert, itemAt, remove, type SortedList, scan } from './sorted-list.ts'
 import { type UpdateOptions, Updating } from './updating.ts'
@@ -38,7 +37,8 @@ export class TopN extends Updating<Ranking> {
   ): void {
     const { limit, lastWins, changes, upserts } = this.#options
     const ranking =
-      known ?? getOrMake(this.states, key, () => [0, emptyList(), changes ? emptyList() : null])
+      known ??
+      this.states.getOrInsertComputed(key, () => [0, emptyList(), changes ? emptyList() : null])
     const [, rows, positions] = ranking
     const last = itemAt(rows, limit - 1)?.[0]
     if (positions === null && last !== undefined && sortKey > last) return

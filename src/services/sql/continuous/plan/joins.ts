@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
 import { placeOf, unboundedState } from './refusals.ts'
@@ -81,7 +80,7 @@ export function optional(scope: Scope): Scope {
   const copies = new Map<PlannedColumn, PlannedColumn>()
   const weakened = (columns: readonly PlannedColumn[]) =>
     columns.map((column) =>
-      getOrMake(copies, column, () => ({
+      copies.getOrInsertComputed(column, () => ({
         ...column,
         role: column.role && { ...column.role, mayBeNull: true },
       })),

@@ -1,5 +1,4 @@
 // Finds the values that the state of a script depends on, and what each of them stands for.
-import { getOrMake } from '../../../../base/get-or-make.ts'
 import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, type SyntaxNode } from '../../engine/syntax-tree.ts'
@@ -69,7 +68,7 @@ class StatementValues {
   }
 
   #tableNamed(name: string): Resolved {
-    return getOrMake(this.#tables, name, () => {
+    return this.#tables.getOrInsertComputed(name, () => {
       const { operators, windows, versions, streams } = this.#statement
       const window = windows.find((each) => each.name === name)
       if (window !== undefined) return this.#window(window)

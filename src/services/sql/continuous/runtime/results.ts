@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../base/group-by.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
@@ -69,7 +68,7 @@ export class Results {
   async late(places: readonly RecordPosition[], batches: readonly Batch[]) {
     const counts = new Map<number, number>()
     const target = this.#flow.plan.settings.lateTopic
-    for (const [slot, own] of groupBy(places, ([each]) => each)) {
+    for (const [slot, own] of Map.groupBy(places, ([each]) => each)) {
       const offsets = new Set(own.map(([, offset]) => offset))
       this.counts.late += offsets.size
       counts.set(slot, offsets.size)

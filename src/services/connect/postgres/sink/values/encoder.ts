@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../../../base/get-or-make.ts'
 import type { Data, Schema } from '../../../data/schema.ts'
 import type { Options } from '../options.ts'
 import type { Column } from '../table.ts'
@@ -25,7 +24,7 @@ export class Encoder {
     if (data.value === null) return null
     if (data.schema !== null) {
       const { schema, value } = data
-      return getOrMake(this.#bySchema, schema, () =>
+      return this.#bySchema.getOrInsertComputed(schema, () =>
         schemaEncoder(schema, this.column, this.#zone),
       )(value)
     }

@@ -1,5 +1,4 @@
 /** Compares the tables in the catalog with their feeds, for rows that no event has told of. */
-import { groupBy } from '../../../../../base/group-by.ts'
 import type { Connection } from '../../connection.ts'
 import { nameOf } from '../catalog.ts'
 import { recordKeyOf } from '../patterns.ts'
@@ -26,7 +25,7 @@ export interface Findings {
 
 /** Returns the sent tables, each with those that hold its rows: itself, or its partitions. */
 export function treesOf(routes: ReadonlyMap<number, Route>): (readonly [Route, Route[]])[] {
-  return [...groupBy([...routes.values()], ({ sentAs }) => sentAs)].flatMap(([oid, all]) =>
+  return [...Map.groupBy([...routes.values()], ({ sentAs }) => sentAs)].flatMap(([oid, all]) =>
     oid === null ? [] : [[routes.get(oid)!, all.filter(({ isPartitioned }) => !isPartitioned)]],
   )
 }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../../base/group-by.ts'
 import type { NoticeKind } from '../../../../notices/kinds.ts'
 import { type Notice, noticeOf } from '../../../../notices/notice.ts'
 import { nameOf } from '../catalog.ts'
@@ -106,7 +105,7 @@ export function warningsOfGaps(
   )
   const order = Object.keys(KINDS)
   all.sort((one, other) => order.indexOf(one.kind) - order.indexOf(other.kind))
-  const groups = groupBy(all, ({ kind, gap }) => (kind === 'kept' ? gap : kind))
+  const groups = Map.groupBy(all, ({ kind, gap }) => (kind === 'kept' ? gap : kind))
   return [...groups.values()].map((group) => {
     const { kind, gap } = group[0]!
     const subject = firstOf(group.map(({ name }) => name).sort(), MAX_NAMES)
