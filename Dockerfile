@@ -7,7 +7,7 @@ COPY . .
 # where other images have them.
 RUN npm run build \
  && mkdir -p /links/usr/bin /links/opt/kafka/bin \
- && tools=$(npx tsx scripts/kafka-commands.ts) \
+ && tools=$(node scripts/kafka-commands.ts) \
  && for tool in $tools; do \
       for link in usr/bin/$tool usr/bin/$tool.sh opt/kafka/bin/$tool.sh; do \
         ln -s /opt/ottla/dist/main.js /links/$link; \

@@ -1,4 +1,4 @@
-// npx tsx bench/batch-costs.ts [--rows three-nodes,paced] [--contenders kafka,sync] [--rounds 3] [--seconds 10]
+// node bench/batch-costs.ts [--rows three-nodes,paced] [--contenders kafka,sync] [--rounds 3] [--seconds 10]
 //
 // Counts what three nodes do for each batch of a producer. Rows and contenders are those of
 // `npm run bench:kafka`. Requests come from the brokers' metrics, and the rest from Linux. A wake-up

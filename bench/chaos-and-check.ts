@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/chaos-and-check.ts [--rounds 5] [--beside MAIN.js] Measures how long `ottla run`
+ * node bench/chaos-and-check.ts [--rounds 5] [--beside MAIN.js] Measures how long `ottla run`
  * takes with --check and with --chaos, as ratios to a run without them. --beside adds that run with
  * another build. A round takes about half a minute.
  */

@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/clean-stop.ts [--partitions 1000 --kilobytes 10 --rounds 3] [--against MAIN.js]
+ * node bench/clean-stop.ts [--partitions 1000 --kilobytes 10 --rounds 3] [--against MAIN.js]
  * Measures the clean stop of a broker whose tiered partitions all have records that SeaweedFS
  * lacks: its time, the broker's processor time, and whether a restore would have all. Exits with 1
  * if it takes more than 30 s or leaves records out. With --requests, a proxy counts those, and

@@ -1,5 +1,5 @@
 /**
- * tsx bench/cold-starts.ts [--count 1000] Repeatedly starts and stops the broker while all cores
+ * node bench/cold-starts.ts [--count 1000] Repeatedly starts and stops the broker while all cores
  * are busy. Each time it must listen, answer a client and stop cleanly. Half of the starts use the
  * data of the previous one.
  */

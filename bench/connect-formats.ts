@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/connect-formats.ts   processor time of converters and of the sink for files
+ * node bench/connect-formats.ts   processor time of converters and of the sink for files
  *   --records N                      change events in each round (50,000)
  *   --rounds N                       measured rounds, after one that warms up (3)
  * Each row is also a multiple of JSON.parse and JSON.stringify on the same events without schemas,

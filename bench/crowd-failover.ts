@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/crowd-failover.ts [--partitions 10000] [--clients 2000] [--victim controller|broker]
+ * node bench/crowd-failover.ts [--partitions 10000] [--clients 2000] [--victim controller|broker]
  *                                 [--contender 'sync KEY=VALUE…'] [--logs DIR]
  *
  * Kills one of three nodes, which have an authorizer and whose metrics are read every 15 s, beside

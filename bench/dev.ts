@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/dev.ts [--rounds 3] Measures how long a kafkajs consumer with its defaults waits on
+ * node bench/dev.ts [--rounds 3] Measures how long a kafkajs consumer with its defaults waits on
  * `ottla serve`, with and without --dev: for its first record after its predecessor was killed,
  * and in `disconnect()`. A round takes about a minute.
  */

@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/event-streams.ts [--streams 10000] [--rounds 3] [--records 15]
+ * node bench/event-streams.ts [--streams 10000] [--rounds 3] [--records 15]
  * Opens event streams on one topic, in turns at the HTTP gateway and at a bare node:http server.
  * Measures the resident memory that a stream adds, and the time from posting one record until all
  * streams have it. Linux only; `ulimit -n` must be above the number of streams.

@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/failover.ts [--rounds 5] [--set KEY=VALUE]… Measures, on three nodes, the time from
+ * node bench/failover.ts [--rounds 5] [--set KEY=VALUE]… Measures, on three nodes, the time from
  * SIGSTOP of a leader until another node acknowledges a record of its partition with acks=all: for
  * a plain broker, and for the active controller. It first measures what the idle nodes cost.
  *

@@ -1,5 +1,5 @@
 /**
- * tsx bench/first-cluster-record.ts [--rounds 15] Measures the time from `startCluster` until
+ * node bench/first-cluster-record.ts [--rounds 15] Measures the time from `startCluster` until
  * kafkajs has produced a record and consumed it in a new group: as the first thing in a process,
  * and once more in that process, as for each further test. `startBroker` is the baseline.
  */

@@ -1,5 +1,5 @@
 /**
- * tsx bench/first-message.ts [--rounds 15] [--node PATH] [DIR…] Measures the time from the spawn of
+ * node bench/first-message.ts [--rounds 15] [--node PATH] [DIR…] Measures the time from the spawn of
  * `ottla serve --memory` until its port is open (also for a server that does nothing else), until
  * the broker is ready, and until kafkajs consumes the first message in a new group; and the memory
  * after an idle second. `--node` selects the Node for the broker. With other checkouts, it measures

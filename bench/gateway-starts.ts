@@ -2,7 +2,7 @@
  * What each gateway adds to a start in memory: the time until the broker is ready, and its resident
  * memory after an idle second. Each round starts a broker with and without it.
  *
- *   npx tsx bench/gateway-starts.ts [ROUNDS] [GATEWAY…]
+ *   node bench/gateway-starts.ts [ROUNDS] [GATEWAY…]
  */
 import { median, printLine } from './measuring.ts'
 import { measureStart } from './processes.ts'

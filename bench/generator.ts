@@ -1,6 +1,6 @@
 /**
  * The load generator: a separate process that sends prebuilt frames over raw connections.
- * tsx bench/generator.ts '{"kind":"closed",…}'
+ * node bench/generator.ts '{"kind":"closed",…}'
  * Prints one JSON line with its measurements and its own processor use.
  */
 import {

@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/heap-at-limits.ts [NAME…]
+ * node bench/heap-at-limits.ts [NAME…]
  * Fills a part of each default limit through requests, and scales the growth of the heap to the
  * whole limit. Fails if one limit takes more than Node's default heap has room for.
  */

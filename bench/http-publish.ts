@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/http-publish.ts [--rounds 3] [--connections 64] [--node-options=FLAGS] [LOAD…]
+ * node bench/http-publish.ts [--rounds 3] [--connections 64] [--node-options=FLAGS] [LOAD…]
  * Posts JSON orders with wrk, in turns to the HTTP gateway (flush policy os) and to a bare server
  * of node:http that stores nothing. Prints the medians of the rates, of the processor time, and of
  * the ratios of each round. The loads are single, login, batch and keyed. Linux only; needs wrk.

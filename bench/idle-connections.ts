@@ -1,5 +1,5 @@
 /**
- * tsx bench/idle-connections.ts [--connections 10000] [--rounds 3] Measures the cost of idle
+ * node bench/idle-connections.ts [--connections 10000] [--rounds 3] Measures the cost of idle
  * connections: memory of the broker, and the 99th percentile of an active client's latency.
  */
 import { parseArgs } from 'node:util'

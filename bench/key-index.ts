@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/key-index.ts [--few 1000000 --many 10000000 --rounds 5 --seconds 1]
+ * node bench/key-index.ts [--few 1000000 --many 10000000 --rounds 5 --seconds 1]
  *   [--only produce|look-ups] [--client frames|java|librdkafka] [--value-bytes 300]
  * Measures the produce rate of a topic with a key index against a plain one. Then, for a partition
  * with many keys against one with few: the time of a look-up and of a start, and the memory per

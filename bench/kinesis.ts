@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/kinesis.ts [--rounds 3] [--memory] [--alone] [--node-options=FLAGS] [LOAD…]
+ * node bench/kinesis.ts [--rounds 3] [--memory] [--alone] [--node-options=FLAGS] [LOAD…]
  * Puts and gets orders of 300 bytes, as JSON over HTTP/1.1, in turns with the Kinesis gateway,
  * kinesalite and kinesis-local. Each has its defaults, so only the gateway writes to a disk and
  * syncs, unless with `--memory`. Prints the medians of the records per second of the server's

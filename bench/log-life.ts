@@ -14,7 +14,7 @@ import { buildBatch } from '../src/records/build.ts'
 import { temporaryFolder } from './measuring.ts'
 
 /**
- * Measures how fast a log is compacted, and recovered after a crash: `npm run build && npx tsx
+ * Measures how fast a log is compacted, and recovered after a crash: `npm run build && node
  * bench/log-life.ts`.
  */
 const MIB = 1024 * 1024

@@ -2,7 +2,7 @@
  * New connections with TLS and SCRAM, beside another build. The client takes most of the time, so
  * this also counts the logins for each second of the broker's processor time.
  *
- *   npx tsx bench/logins.ts CHECKOUT [ROUNDS]
+ *   node bench/logins.ts CHECKOUT [ROUNDS]
  */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/many-partitions.ts [--partitions N] [--topics N] [--set KEY=VALUE]… [--cpu-prof
+ * node bench/many-partitions.ts [--partitions N] [--topics N] [--set KEY=VALUE]… [--cpu-prof
  * DIR] Measures three nodes on this machine with three replicas per partition: the time until all
  * replicas are in sync after creation and after a clean restart, the time until all partitions have
  * leaders after the node with the most leaders dies, and what each step costs the nodes.

@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/metadata-image.ts [PARTITIONS] Measures the metadata of a cluster without logs, in
+ * node bench/metadata-image.ts [PARTITIONS] Measures the metadata of a cluster without logs, in
  * processor time: loading a snapshot with this many partitions of three replicas, its memory, and
  * what the controller does when a broker leaves.
  */

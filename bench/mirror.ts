@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/mirror.ts      how fast a mirror and MirrorMaker 2 copy a backlog
+ * node bench/mirror.ts      how fast a mirror and MirrorMaker 2 copy a backlog
  *   --records N                JSON orders in each backlog (500,000)
  *   --partitions N             (12)
  *   --rounds N                 measured rounds, after one that warms up (3)

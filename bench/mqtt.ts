@@ -1,5 +1,5 @@
 /**
- * tsx bench/mqtt.ts [--rounds 3] [--seconds 3] [--devices 10000] [--rest 15] [--profile]
+ * node bench/mqtt.ts [--rounds 3] [--seconds 3] [--devices 10000] [--rest 15] [--profile]
  *     [--only rates|idle|iot-hub|tls] [--servers mosquitto,aedes,os,sync] [--rows 1,1s,16,16s]
  *
  * QoS 1 from 100 clients beside mosquitto and aedes, which keep messages in memory, with Ottla's

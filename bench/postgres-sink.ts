@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/postgres-sink.ts      the Postgres sink beside COPY of the same rows
+ * node bench/postgres-sink.ts      the Postgres sink beside COPY of the same rows
  *   --records N                       orders in each topic (300,000)
  *   --rounds N                        (3)
  *   --loads A,B                       of insert, upsert and envelope (all)

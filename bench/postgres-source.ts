@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/postgres-source.ts   the Postgres source beside Debezium
+ * node bench/postgres-source.ts   the Postgres source beside Debezium
  *   --rows N                         of the table, and of each backlog (200,000; at least 50,000)
  *   --rounds N                       (1)
  *   --schemas                        JSON with its schema in each record

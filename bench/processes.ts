@@ -70,7 +70,7 @@ export async function startOttla(options: OttlaOptions = {}): Promise<Server> {
 }
 
 export async function startBaseline(name: string, ...options: string[]): Promise<Server> {
-  const child = fork(here(`./baselines/${name}.ts`), options, { execArgv: ['--import', 'tsx'] })
+  const child = fork(here(`./baselines/${name}.ts`), options, { execArgv: [] })
   const port = await new Promise<number>((resolve, reject) => {
     child.once('message', (message: { port: number }) => resolve(message.port))
     child.once('exit', (code) => reject(new Error(`${name} ended with ${code}`)))
@@ -124,7 +124,7 @@ export function generate(load: Load, warmUpSeconds?: number): Promise<Measured> 
         warmUpSeconds === undefined
           ? env
           : { ...env, OTTLA_BENCH_WARM_SECONDS: `${warmUpSeconds}` },
-      execArgv: ['--import', 'tsx'],
+      execArgv: [],
       stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
     })
     let printed = ''

@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/pubsub.ts [--rounds 3] [--flush POLICY] [LOAD…]
+ * node bench/pubsub.ts [--rounds 3] [--flush POLICY] [LOAD…]
  * Runs Google's Go client in turns against the Pub/Sub gateway and `pstest`, the in-memory server of
  * the Go module. The broker has its data in memory too, or with `--flush` on disk. Prints the medians
  * of the rates, of the messages per second of the server's processor time, and of the ratios of each

@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/remote-segments.ts [--few 1000 --many 10000 --rounds 5] [--against MAIN.js]
+ * node bench/remote-segments.ts [--few 1000 --many 10000 --rounds 5] [--against MAIN.js]
  * Measures a broker whose bucket (`file:`) has few segments against one with many: the time from
  * its start until it serves clients and until it has sent the oldest record, and its memory after
  * reads from all over the log. Exits with 1 if many cost a fifth more. With --against, the first

@@ -1,6 +1,6 @@
 // Accounts for the time of a Produce request of 16 KB in the row 16k-12, by the system calls of the
 // broker. It prints means in µs, which add up. It needs perf, root and Linux on x64.
-//   npx tsx bench/request-time.ts
+//   node bench/request-time.ts
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

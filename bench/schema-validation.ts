@@ -16,7 +16,7 @@ import { median, processorMs } from './measuring.ts'
 // time of the broker's own process per record, as ratios to a plain topic with the same batches.
 // Content is checked in other processes, so there only the rate tells.
 //
-//     npx tsx bench/schema-validation.ts [--seconds 1] [--rounds 5] [--records 100] [--zstd]
+//     node bench/schema-validation.ts [--seconds 1] [--rounds 5] [--records 100] [--zstd]
 
 const { values } = parseArgs({
   options: {

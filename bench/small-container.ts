@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/small-container.ts [--mib 256] [--times 1,10] [--image NAME | --cgroup FOLDER]
+ * node bench/small-container.ts [--mib 256] [--times 1,10] [--image NAME | --cgroup FOLDER]
  *   [--against COMMIT] [--short] [LOAD…]
  * Runs each load, and then all at once, and prints the peak of resident memory beside the bound.
  * `totalMib` adds what waits in the kernel for the sockets of clients, as a container does.

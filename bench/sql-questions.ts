@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/sql-questions.ts   An aggregate with `ottla sql` over JSON records of 200 bytes,
+ * node bench/sql-questions.ts   An aggregate with `ottla sql` over JSON records of 200 bytes,
  *                                  against a bare fetch loop into DuckDB. Both are whole processes.
  *   --records N                    default: 1,000,000
  *   --rounds N                     default: 5

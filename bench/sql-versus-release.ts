@@ -1,5 +1,5 @@
 // Continuous queries beside those of another built checkout, which take turns on one broker.
-//   npx tsx bench/sql-versus-release.ts DIR [--records 1000000] [--rounds 3] [--only sums,halves]
+//   node bench/sql-versus-release.ts DIR [--records 1000000] [--rounds 3] [--only sums,halves]
 // A ratio above 1 means that this checkout takes less time, or less CPU time. The start of the
 // process counts.
 import { execFile } from 'node:child_process'

@@ -1,9 +1,9 @@
 // Continuous queries beside Flink with parallelism 1: records per processor second, and peak
 // memory. Both read JSON from one broker and write to it in transactions, and their rows must be
 // the same.
-//   npx tsx bench/sql-windows.ts [--records 1000000] [--rounds 2] [--heap 512m] [--keys 1000]
+//   node bench/sql-windows.ts [--records 1000000] [--rounds 2] [--heap 512m] [--keys 1000]
 //     [--only windows,cumulate,group,zone,clock,aggregate,first,last,top,over,join]
-//   npx tsx bench/sql-windows.ts --nexmark [--records 300000] [--only q5,q11]
+//   node bench/sql-windows.ts --nexmark [--records 300000] [--only q5,q11]
 //
 // Ottla is a new process for each query, and all of it counts, with its start. Flink is one JVM
 // with all its compilers. Its start does not count, nor does a first job, which warms it up; the

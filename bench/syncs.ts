@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/syncs.ts [OPTION]… Measures steps that wait for syncs, on modelled disks.
+ * node bench/syncs.ts [OPTION]… Measures steps that wait for syncs, on modelled disks.
  *
  * --disks 2,18-serial  gives the ms of a sync. Syncs run side by side unless the disk is serial.
  * --steps NAME,…       selects from lone, crowd, transaction, back-to-back, life and wide.

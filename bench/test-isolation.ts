@@ -2,7 +2,7 @@
  * The time of `clearRecords` and of `reset({ declared: true })`, with a service on kafkajs that has
  * handled a record. It has then been idle for 0.3 s, or not at all.
  *
- *   npx tsx bench/test-isolation.ts [ROUNDS]
+ *   node bench/test-isolation.ts [ROUNDS]
  */
 import { createRequire } from 'node:module'
 import { Kafka, logLevel } from 'kafkajs'

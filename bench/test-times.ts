@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/test-times.ts [--rounds 3] Measures how long ordinary tests take on Kafka and under
+ * node bench/test-times.ts [--rounds 3] Measures how long ordinary tests take on Kafka and under
  * `ottla run`, and prints the table of docs/benchmarks.md. It needs a JDK, Maven and Python.
  * A round takes about two minutes.
  *
@@ -39,7 +39,7 @@ const TESTS = ['round trip', 'transaction', 'rebalance']
 const CLIENTS = [
   {
     name: 'kafkajs',
-    command: [process.execPath, '--import', 'tsx', 'timed-tests.ts'],
+    command: [process.execPath, 'timed-tests.ts'],
     settings: ['heartbeatInterval=100', 'maxWaitTimeInMs=10'],
   },
   {

@@ -1,5 +1,5 @@
 /**
- * npx tsx bench/tiered.ts [s3] [kafka] [p99] [--rounds 3 --megabytes 256]
+ * node bench/tiered.ts [s3] [kafka] [p99] [--rounds 3 --megabytes 256]
  *   s3      a replay from SeaweedFS, against a bare SDK loop over the same objects
  *   kafka   a replay from `file:`, against Kafka with its local test store
  *   p99     a live producer's latency, alone and beside uploads and a replay (`file:`)

@@ -1,4 +1,4 @@
-// npx tsx bench/versus-release.ts [--rounds 5] [CHECKOUT|MAIN.js…]
+// node bench/versus-release.ts [--rounds 5] [CHECKOUT|MAIN.js…]
 //
 // Compares this build with every release, or with the given builds: start, first message, idle
 // memory, and the broker's processor time per request. All take turns, in alternating order. Each

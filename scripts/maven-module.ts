@@ -1,5 +1,5 @@
 // Builds deploy/maven/ottla-test.jar, which is committed so that the package is made without Java.
-// Run it after each change in deploy/maven: npx tsx scripts/maven-module.ts [OPTIONS OF MAVEN]
+// Run it after each change in deploy/maven: node scripts/maven-module.ts [OPTIONS OF MAVEN]
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

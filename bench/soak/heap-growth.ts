@@ -1,4 +1,4 @@
-// npx tsx bench/soak/heap-growth.ts FIRST.heapsnapshot … LAST.heapsnapshot
+// node bench/soak/heap-growth.ts FIRST.heapsnapshot … LAST.heapsnapshot
 //
 // Compares heap snapshots of one process. It prints the kilobytes of each type of V8's objects, and
 // then those of the places that have grown most. A place is the end of the shortest path of

@@ -130,7 +130,6 @@ async function firstOffset(
   }
 }
 
-// This client requires its APIs on demand. Beside an import, tsx would give them a second copy of it.
 const platformatic = createRequire(import.meta.url)(
   join(platformaticModules(), '@platformatic/kafka/dist/index.js'),
 )

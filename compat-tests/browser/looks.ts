@@ -138,7 +138,7 @@ const VIEWS = [
   [1200, 'light'],
 ] as const
 
-/** Runs in the page. As a text, because tsx adds calls to functions that the page lacks. */
+/** Runs in the page. */
 const FLAWS = `(async () => {
   const flaws = new Set()
   const scope = document.querySelector('dialog[open]') ?? document.body

@@ -24,7 +24,7 @@ export type Variant = 'buggy' | 'mended'
 const folder = join(compatFolder, 'bugs')
 
 const commandLines: Record<Language, () => [string, ...string[]]> = {
-  kafkajs: () => [process.execPath, '--import', 'tsx', join(folder, 'kafkajs/main.ts')],
+  kafkajs: () => [process.execPath, join(folder, 'kafkajs/main.ts')],
   java: () => ['java', '-Xmx512m', ...SHORT_LIVED_JVM, '-cp', compileJava(), 'Main'],
   python: () => [python(), '-B', join(folder, 'python/main.py')],
 }

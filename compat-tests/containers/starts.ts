@@ -1,5 +1,5 @@
 // Measures the time from start() to the first consumed record, for containers started one after the
-// other: `node --import tsx compat-tests/containers/starts.ts 50`, with an image built by
+// other: `node compat-tests/containers/starts.ts 50`, with an image built by
 // `compat-tests/run --prepare containers`.
 import { Kafka, logLevel } from 'kafkajs'
 import { OttlaContainer } from 'ottla/testcontainers'

@@ -342,7 +342,7 @@ describe('groups: failure of a member', () => {
     const program = fileURLToPath(new URL('./group-member.ts', import.meta.url))
     const child: ChildProcess = spawn(
       process.execPath,
-      ['--import', 'tsx', program, inject('address'), groupId, topic, String(sessionTimeoutMs)],
+      [program, inject('address'), groupId, topic, String(sessionTimeoutMs)],
       { stdio: ['ignore', 'pipe', 'inherit'] },
     )
     onTestFinished(() => {

@@ -1,5 +1,5 @@
 // Writes src/config/like/recorded from the real broker of each release:
-//   npx tsx compat-tests/like/record.ts
+//   node compat-tests/like/record.ts
 import { writeFileSync } from 'node:fs'
 import { RELEASES } from '../../src/config/like/releases.ts'
 import { connect, startRelease } from './brokers.ts'

@@ -45,7 +45,7 @@ export const withVariables =
 export function typescript(path: string, ...words: string[]): Program {
   return {
     command: process.execPath,
-    parameters: ['--import', 'tsx', join(compatFolder, path), ...words],
+    parameters: [join(compatFolder, path), ...words],
   }
 }
 
@@ -117,7 +117,7 @@ export function commands(title: string, ...lines: string[]): Program {
 /** Runs once from seed 1, and once from a seed that follows from the commit. */
 export function simulationOf(options: string): Program {
   const seeds = [1, seedOfCommit()]
-  const lines = seeds.map((seed) => `npx tsx test/sim/run.ts ${options} --from ${seed}`)
+  const lines = seeds.map((seed) => `node test/sim/run.ts ${options} --from ${seed}`)
   return commands(`seeds from ${seeds.join(' and ')}`, ...lines)
 }
 

@@ -1118,13 +1118,13 @@ const release: readonly Row[] = [
     name: 'disk-kill',
     what: 'kill -9 on real files',
     paths: paths.REAL_FILES,
-    program: () => commands('real files', 'npx tsx test/disk/run.ts kill --seconds 30'),
+    program: () => commands('real files', 'node test/disk/run.ts kill --seconds 30'),
   },
   {
     name: 'disk-full',
     what: 'a volume that fills up (needs root)',
     paths: paths.REAL_FILES,
-    program: () => commands('a small volume', 'npx tsx test/disk/run.ts full'),
+    program: () => commands('a small volume', 'node test/disk/run.ts full'),
   },
   {
     name: 'small-container',
@@ -1135,7 +1135,7 @@ const release: readonly Row[] = [
       ...below('src/env/node/memory', 'heap-use.ts', 'memory-watch.ts'),
     ],
     runs: 'alone',
-    program: () => commands('a watched process', 'npx tsx bench/small-container.ts --short'),
+    program: () => commands('a watched process', 'node bench/small-container.ts --short'),
   },
   {
     name: 'from-git',

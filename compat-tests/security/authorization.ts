@@ -1,6 +1,6 @@
 /**
  * Sends the same requests to Ottla and to Apache Kafka, as users who lack one permission, have only
- * one, or have all or none, and prints every difference in what is refused: npx tsx
+ * one, or have all or none, and prints every difference in what is refused: node
  * compat-tests/security/authorization.ts [api…]
  */
 import { mkdtempSync } from 'node:fs'

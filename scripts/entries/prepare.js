@@ -32,7 +32,7 @@ function buildIfOutdated(root) {
 }
 
 function hasTools() {
-  return require.resolve.paths('tsx').some((folder) => existsSync(join(folder, 'tsx')))
+  return require.resolve.paths('esbuild').some((folder) => existsSync(join(folder, 'esbuild')))
 }
 
 /** Returns the reason if there can be no build. */
@@ -43,7 +43,7 @@ function prepare(root, variables) {
     return existsSync(join(root, 'dist/main.js')) ? undefined : require('./not-built.js')
   }
   const isGlobal = npm_config_global === 'true' || npm_config_location === 'global'
-  if (isGlobal && !existsSync(join(root, 'node_modules/tsx'))) {
+  if (isGlobal && !existsSync(join(root, 'node_modules/esbuild'))) {
     // For a git URL, npm 10 and 11 install their temporary clone globally, and not its dependencies.
     // Without --install-links they leave a link to that clone, which they then delete.
     if (npm_config_install_links !== 'true') return NEEDS_INSTALL_LINKS

@@ -92,7 +92,7 @@ describe('these checks', () => {
   })
 
   it('find a missing path, also in a command', () => {
-    const text = '`src/gone.ts` `src/` `src/<name>.ts`\n```sh\nnpx tsx bench/gone.ts\n```\n'
+    const text = '`src/gone.ts` `src/` `src/<name>.ts`\n```sh\nnode bench/gone.ts\n```\n'
     expect(missingPaths(text)).toEqual(['src/gone.ts', 'bench/gone.ts'])
   })
 

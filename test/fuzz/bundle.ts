@@ -1,4 +1,4 @@
-/** Bundles a target for the fuzzer, which cannot load TypeScript: tsx bundle.ts TARGET FOLDER */
+/** Bundles a target for the fuzzer, which cannot load TypeScript: node bundle.ts TARGET FOLDER */
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'esbuild'

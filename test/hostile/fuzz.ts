@@ -1,6 +1,6 @@
 /**
  * Sends damaged requests of all APIs to the decoders or to a broker, or damaged logins:
- * tsx test/hostile/fuzz.ts --cases 1000000 --seed 1 [--target broker|decoders|logins] [--port 9092]
+ * node test/hostile/fuzz.ts --cases 1000000 --seed 1 [--target broker|decoders|logins] [--port 9092]
  * Without --port it starts its own broker. The same seed generates the same cases.
  */
 import net from 'node:net'

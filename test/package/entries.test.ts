@@ -48,7 +48,7 @@ it('the script prepare names the option that brings the tools which NODE_ENV has
 it('npm pack builds only if a source has changed, and prints only the name of its file', async () => {
   const { folder } = unbuilt()
   const inFolder = (path: string) => join(folder, path)
-  for (const name of ['src', 'protocol', 'dist', 'node_modules/tsx']) {
+  for (const name of ['src', 'protocol', 'dist', 'node_modules/esbuild']) {
     mkdirSync(inFolder(name), { recursive: true })
   }
   const manifest = JSON.parse(readFileSync(inFolder('package.json'), 'utf8'))

@@ -41,7 +41,7 @@ describe.runIf(process.platform !== 'win32')('a release', { timeout }, () => {
   const release = (...flags: string[]) =>
     run(
       'package',
-      join(root, 'node_modules/.bin/tsx'),
+      process.execPath,
       ...[join(root, 'scripts/release.ts'), '--push', at('remote.git'), ...flags],
     )
 

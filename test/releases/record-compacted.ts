@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-compacted.ts FOLDER
+// npm run build && node test/releases/record-compacted.ts FOLDER
 //
 // Records a node of this build that has dropped a tombstone of one topic, and trimmed another.
 import { mkdtempSync, rmSync } from 'node:fs'

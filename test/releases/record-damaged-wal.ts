@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-damaged-wal.ts FOLDER
+// npm run build && node test/releases/record-damaged-wal.ts FOLDER
 //
 // Records one node of this build that has started with a damaged write-ahead log, and was killed.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-gateways.ts FOLDER
+// npm run build && node test/releases/record-gateways.ts FOLDER
 //
 // Records one node of this build with the state of Kinesis, Pub/Sub and MQTT, in a new folder here.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-init.ts FOLDER
+// npm run build && node test/releases/record-init.ts FOLDER
 //
 // Records one node of this build that has loaded one topic of an init file, and a part of another.
 import { mkdtempSync, rmSync } from 'node:fs'

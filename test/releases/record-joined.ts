@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-joined.ts FOLDER
+// npm run build && node test/releases/record-joined.ts FOLDER
 //
 // Records a node of this build that has joined a cluster, and has taken over its settings.
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-kept-wal.ts FOLDER
+// npm run build && node test/releases/record-kept-wal.ts FOLDER
 //
 // Records one node of this build whose clean stop has kept the write-ahead log, in a new folder
 // here. Half of its partitions have lost all their files, as they may in a power cut.

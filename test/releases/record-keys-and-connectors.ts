@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-keys-and-connectors.ts FOLDER
+// npm run build && node test/releases/record-keys-and-connectors.ts FOLDER
 //
 // Records one node of this build with a key index and a connector, in a new folder here.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-lake.ts FOLDER
+// npm run build && node test/releases/record-lake.ts FOLDER
 //
 // Records one node of this build whose lake sink has stored its columns and a warning, and has
 // planned interleaved files with keys, which its bucket has refused.

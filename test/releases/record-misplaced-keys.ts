@@ -1,4 +1,4 @@
-// npx tsx test/releases/record-misplaced-keys.ts FOLDER NAME MAIN
+// node test/releases/record-misplaced-keys.ts FOLDER NAME MAIN
 //
 // Records one node with a key in the wrong partition. MAIN is the dist/main.js of a build.
 import { execFile } from 'node:child_process'

@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-mqtt.ts FOLDER
+// npm run build && node test/releases/record-mqtt.ts FOLDER
 //
 // Records one node of this build with an MQTT session in parts and the retained record of a producer.
 import { mkdtempSync, rmSync } from 'node:fs'

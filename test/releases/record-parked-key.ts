@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-parked-key.ts FOLDER
+// npm run build && node test/releases/record-parked-key.ts FOLDER
 //
 // Records one node of this build with a webhook that has headers, a lost record and a parked key.
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// npx tsx test/releases/record-postgres-history.ts FOLDER
+// node test/releases/record-postgres-history.ts FOLDER
 //
 // Records the history that a real task of the Postgres source has stored of an altered table.
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-postgres-source.ts FOLDER
+// npm run build && node test/releases/record-postgres-source.ts FOLDER
 //
 // Records one node with a stopped Postgres source, and two offsets that real tasks have reached.
 import { ok } from 'node:assert/strict'

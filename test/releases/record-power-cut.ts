@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-power-cut.ts FOLDER
+// npm run build && node test/releases/record-power-cut.ts FOLDER
 //
 // Records one node of this build as a power cut may leave it, in a new folder here.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// npx tsx test/releases/record-queries.ts FOLDER
+// node test/releases/record-queries.ts FOLDER
 //
 // Records one node with a query whose operators have a snapshot, and a log after it. The query of
 // format 8 has each operator of that format, and the later ones have what their formats add.

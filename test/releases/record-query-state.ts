@@ -1,4 +1,4 @@
-// npx tsx test/releases/record-query-state.ts CHECKOUT FOLDER [times]
+// node test/releases/record-query-state.ts CHECKOUT FOLDER [times]
 //
 // Records the state topic of a query with a time to live, or with `times` of one that has read a
 // fast clock, as the built checkout writes it.

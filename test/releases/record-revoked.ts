@@ -1,4 +1,4 @@
-// npx tsx test/releases/record-revoked.ts FOLDER
+// node test/releases/record-revoked.ts FOLDER
 //
 // Records a log directory after a power cut, in a folder here. One of its logs was truncated, and
 // only the write-ahead log has the record that followed.

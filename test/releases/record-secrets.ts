@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-secrets.ts FOLDER
+// npm run build && node test/releases/record-secrets.ts FOLDER
 //
 // Records one node of this build with encrypted secrets, and its bucket, in a new folder here.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-tiered.ts FOLDER
+// npm run build && node test/releases/record-tiered.ts FOLDER
 //
 // Records one node of this build with a tiered topic, and its bucket, in a folder here.
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'

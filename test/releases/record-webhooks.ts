@@ -1,4 +1,4 @@
-// npm run build && npx tsx test/releases/record-webhooks.ts FOLDER
+// npm run build && node test/releases/record-webhooks.ts FOLDER
 //
 // Records one node of this build with a subscription, in a new folder here.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// npx tsx test/releases/record.ts CHECKOUT
+// node test/releases/record.ts CHECKOUT
 //
 // Records what the release in that checkout promises, in a folder here, and raises the minor
 // number of the version. The checkout must be built, with `npm ci`.

@@ -16,7 +16,7 @@ it.each(['SIGINT', 'SIGTERM'] as const)('%s ends the runner during a download', 
   const folder = mkdtempSync(join(tmpdir(), 'ottla-slow-go-'))
   const go = `#!/bin/sh\nexec "${process.execPath}" -e "net.connect(${port}, '127.0.0.1')"\n`
   writeFileSync(join(folder, 'go'), go, { mode: 0o755 })
-  const words = ['--import', 'tsx', 'compat-tests/runner/run.ts', '--prepare', 'franz-go']
+  const words = ['compat-tests/runner/run.ts', '--prepare', 'franz-go']
   const runner = spawn(process.execPath, words, {
     cwd: root,
     detached: true,

@@ -60,7 +60,7 @@ it('no build replaces the dist/ that another process uses', () => {
   const module = pathToFileURL(join(root, 'scripts/build-users.ts')).href
   const program = `(await import('${module}')).claimBuild(process.argv[1]); console.log('built')`
   const build = (env) =>
-    spawnSync(process.execPath, ['--import=tsx', '--input-type=module', '-e', program, folder], {
+    spawnSync(process.execPath, ['--input-type=module', '-e', program, folder], {
       cwd: root,
       env,
       encoding: 'utf8',

@@ -1,5 +1,5 @@
 ;; Decoders for the blocks of LZ4 and snappy, which accept exactly what those in lz4-block.ts and
-;; snappy-block.ts accept. After a change, run `npx tsx scripts/assemble.ts`.
+;; snappy-block.ts accept. After a change, run `node scripts/assemble.ts`.
 ;;
 ;; Each decodes [$at, $end) to [$out, $limit), and returns the end of the output, or -1. Copies go
 ;; in steps of 16 bytes, and may read and write 32 bytes beyond their end. They are written out

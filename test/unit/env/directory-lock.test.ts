@@ -24,7 +24,7 @@ afterEach(() => {
 
 /** Starts another process that tries to lock the directory, and resolves with the result. */
 async function startHolder(at = directory): Promise<{ child: ChildProcess; outcome: string }> {
-  const child = spawn(process.execPath, ['--import', 'tsx', HOLDER, at, process.platform], {
+  const child = spawn(process.execPath, [HOLDER, at, process.platform], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   children.push(child)

@@ -24,7 +24,7 @@ const PROGRAM = `
 `
 
 test.runIf(hasGlibc)('memory that is free between blocks in use goes back to the kernel', () => {
-  const flags = ['--expose-gc', '--import', 'tsx', '--input-type=module', '--eval', PROGRAM]
+  const flags = ['--expose-gc', '--input-type=module', '--eval', PROGRAM]
   const printed = execFileSync(process.execPath, flags, { encoding: 'utf8', timeout: 50_000 })
   const [returnedBytes, areIntact] = printed.trim().split(' ')
   expect(Number(returnedBytes)).toBeGreaterThan(150 * MIB)

@@ -13,12 +13,7 @@ function fillHeap(isFlagSeen: boolean) {
     console.log(oldSpaceLimit() >> 20)
     for (const all = []; heapUse().used < 100 * 2 ** 20; ) all.push(Array(1e4).fill(0.5))
     console.log('alive')`
-  const flags = [
-    '--max-old-space-size=64',
-    '--max-semi-space-size=1',
-    '--import=tsx',
-    '--input-type=module',
-  ]
+  const flags = ['--max-old-space-size=64', '--max-semi-space-size=1', '--input-type=module']
   return spawnSync(process.execPath, [...flags, '-e', script], { encoding: 'utf8' }).stdout
 }
 

@@ -204,7 +204,7 @@ test.runIf(process.platform === 'linux')(
   'files are not sent where a sandbox forbids the system call',
   async () => {
     const script = path.join(import.meta.dirname, 'sandboxed-process.ts')
-    const run = promisify(execFile)(process.execPath, ['--import', 'tsx', script])
+    const run = promisify(execFile)(process.execPath, [script])
     expect((await run).stdout).toBe('can send: false')
   },
 )
