@@ -262,6 +262,8 @@ async function identityProvider(): Promise<Client> {
     const { kid, privateKey } = keys[0]!
     const token = await new SignJWT({ sub: 'shop', padding: paddings.get(scope) ?? '' })
       .setProtectedHeader({ alg: 'ES256', kid })
+      .setAudience('kafka')
+      .setIssuer('login')
       .setIssuedAt()
       .setExpirationTime(scope === 'consume' ? '4s' : '10m')
       .sign(privateKey)
@@ -277,6 +279,8 @@ async function identityProvider(): Promise<Client> {
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
     'sasl.oauthbearer.jwks.endpoint.url': url,
     'sasl.oauthbearer.jwks.endpoint.refresh.ms': '1000',
+    'sasl.oauthbearer.expected.audience': 'kafka',
+    'sasl.oauthbearer.expected.issuer': 'login',
   }
   await ottla(await startOttla(settings, own), 'topic create items')
   const output = { stdout: '', stderr: '' }

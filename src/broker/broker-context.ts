@@ -8,7 +8,7 @@ import { ControllerService } from './controller/controller-service.ts'
 import { makeCoordinators } from './coordinators.ts'
 import type { GroupCoordinator } from './group/group-coordinator.ts'
 import { GroupPositions } from './group/group-positions.ts'
-import { tlsProblem } from './listener-security.ts'
+import { securityProblem } from './listener-security.ts'
 import { CheckPool } from './log/checker/check-pool.ts'
 import { cordonedProblem } from './log/directories/cordoned-directories.ts'
 import type { LogManager } from './log/log-manager.ts'
@@ -101,8 +101,7 @@ export function makeBrokerContext(
       // directory is gone, nor the other way round.
       const isCordoning = changed.includes('cordoned.log.dirs')
       const problem = isCordoning ? cordonedProblem(altered, options.dataDirs) : undefined
-      const hasStores = changed.some((key) => key.startsWith('ssl.'))
-      return problem ?? (hasStores ? tlsProblem(options, altered) : undefined)
+      return problem ?? securityProblem(options, altered, changed)
     },
   }
   const forwarder =

@@ -15,14 +15,18 @@ import { type BrokerOptions, noFile } from './options.ts'
 
 /** Throws `ConfigError` if the configuration alone shows that nobody could connect. */
 export async function requireUsableListeners(options: BrokerOptions): Promise<void> {
-  const { env, config, readFile = noFile } = options
-  // Warnings are suppressed here, since the listeners log them when they open.
-  const quiet = { ...options, env: { ...env, logger: quietLogger } }
+  const { config, readFile = noFile } = options
   const { ofController, ofClients } = servedListeners(config)
   for (const { name, securityProtocol } of [...ofController, ...ofClients]) {
-    if (usesSasl(securityProtocol)) saslOf(name, config, quiet, new MetadataStore(''))
+    if (usesSasl(securityProtocol)) requireUsableSasl(name, config, options)
     if (usesTls(securityProtocol)) await new ListenerTls(config, readFile, name).settings()
   }
+}
+
+function requireUsableSasl(listener: string, config: BrokerConfig, options: BrokerOptions): void {
+  // Warnings are suppressed here, since the listeners log them when they open.
+  const quiet = { ...options, env: { ...options.env, logger: quietLogger } }
+  saslOf(listener, config, quiet, new MetadataStore(''))
 }
 
 /** Returns the SASL mechanisms of a listener. Throws `ConfigError`. */
@@ -93,17 +97,22 @@ export function refusedNodeUser(
 }
 
 /**
- * Returns why the client listeners could not use the certificates of a changed configuration, or
- * undefined.
+ * Returns why the client listeners could not use the certificates or the logins of a configuration
+ * in which these keys have changed, or undefined.
  */
-export async function tlsProblem(
-  { config, readFile = noFile }: BrokerOptions,
-  changed: BrokerConfig,
+export async function securityProblem(
+  options: BrokerOptions,
+  altered: BrokerConfig,
+  keys: readonly string[],
 ): Promise<string | undefined> {
+  const { config, readFile = noFile } = options
+  const hasChanged = (prefix: string) => keys.some((key) => key.startsWith(prefix))
   for (const { name, securityProtocol } of servedListeners(config).ofClients) {
-    if (!usesTls(securityProtocol)) continue
     try {
-      await new ListenerTls(changed, readFile, name).settings()
+      if (usesSasl(securityProtocol) && hasChanged('sasl.'))
+        requireUsableSasl(name, altered, options)
+      if (usesTls(securityProtocol) && hasChanged('ssl.'))
+        await new ListenerTls(altered, readFile, name).settings()
     } catch (error) {
       if (error instanceof ConfigError) return error.message
       throw error

@@ -171,7 +171,6 @@ export const KEPT = {
     'The content of a key store',
     'Stores are reloaded',
     'A SASL listener needs',
-    'Without an expected audience',
     'Nodes cannot authenticate',
     'On a terminal',
     "Errors name Java's",

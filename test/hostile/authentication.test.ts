@@ -17,6 +17,8 @@ beforeAll(async () => {
     'inter.broker.listener.name': 'NODES',
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,OAUTHBEARER',
     'sasl.oauthbearer.jwks.endpoint.url': 'http://127.0.0.1:1/keys',
+    'sasl.oauthbearer.expected.audience': 'kafka',
+    'sasl.oauthbearer.expected.issuer': 'login',
     'ottla.sasl.users': 'ann:secret,root:secret',
     'connection.failed.authentication.delay.ms': '20',
     'sasl.server.max.receive.size': '1000',

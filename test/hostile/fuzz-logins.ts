@@ -16,6 +16,8 @@ export const settingsForLogins = {
   listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
   'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,OAUTHBEARER',
   'sasl.oauthbearer.jwks.endpoint.url': 'http://127.0.0.1:1/keys',
+  'sasl.oauthbearer.expected.audience': 'kafka',
+  'sasl.oauthbearer.expected.issuer': 'login',
   'ottla.sasl.users': 'ann:secret',
   'connection.failed.authentication.delay.ms': '0',
 }

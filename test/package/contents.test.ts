@@ -61,7 +61,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       const keys = JSON.stringify({ keys: [{ ...publicKey.export({ format: 'jwk' }), kid: 'a' }] })
       const parts = [
         { alg: 'RS256', kid: 'a' },
-        { sub: 'ann', iat: 1, exp: 2 ** 32 },
+        { sub: 'ann', aud: 'kafka', iss: 'login', iat: 1, exp: 2 ** 32 },
       ]
       const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
       const signature = sign('sha256', Buffer.from(signed.join('.')), privateKey)
@@ -69,6 +69,8 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       const settings = [
         `listeners=SASL_PLAINTEXT://${HOST}:0`,
         'sasl.enabled.mechanisms=OAUTHBEARER',
+        'sasl.oauthbearer.expected.audience=kafka',
+        'sasl.oauthbearer.expected.issuer=login',
         `sasl.oauthbearer.jwks.endpoint.url=${pathToFileURL(project.write('keys.json', keys))}`,
       ]
       const broker = project.start('serve', '--memory', ...settings.map((each) => `--set=${each}`))

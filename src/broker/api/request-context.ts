@@ -91,8 +91,8 @@ export interface BrokerContext {
   /** The authorizer, or undefined if none is configured and everything is allowed. */
   readonly authorizer?: Authorizer | undefined
   /**
-   * Returns why this broker could not use the files that the `changed` keys name. Undefined on
-   * nodes without a listener for clients.
+   * Returns why this broker could not use the values of the `changed` keys. Undefined on nodes
+   * without a listener for clients.
    */
   readonly configProblem?: (
     config: BrokerConfig,

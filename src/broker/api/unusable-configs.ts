@@ -10,9 +10,9 @@ import { accessOf } from './authorization/authorization.ts'
 import type { RequestContext } from './request-context.ts'
 
 /**
- * Returns why this broker could not use its key stores, trust stores or `cordoned.log.dirs` after
- * the request. Only this broker knows its files, so it checks them before the controller gets the
- * request. Resolves to undefined if nothing is wrong.
+ * Returns why this broker could not use its settings of TLS, SASL or `cordoned.log.dirs` after the
+ * request. Only this broker knows its files and static settings, so it checks them before the
+ * controller gets the request. Resolves to undefined if nothing is wrong.
  */
 export async function unusableConfigs<Config extends { readonly name: string }>(
   context: RequestContext,
@@ -29,7 +29,7 @@ export async function unusableConfigs<Config extends { readonly name: string }>(
   const before = metadata.current.brokerConfigs.get(brokerId) ?? new Map<string, string>()
   const names = own.configs.map(({ name }) => name)
   if (replaceAll) names.push(...before.keys())
-  const changed = names.map((name) => keyOfListenerKey(name) ?? name).filter(namesFiles)
+  const changed = names.map((name) => keyOfListenerKey(name) ?? name).filter(isCheckedHere)
   if (changed.length === 0) return undefined
   if (accessOf(context)?.mayOnCluster(Operation.ALTER_CONFIGS) === false) return undefined
   const base = replaceAll ? new Map<string, string>() : before
@@ -41,8 +41,8 @@ export async function unusableConfigs<Config extends { readonly name: string }>(
   return reason === undefined ? undefined : { brokerId, reason }
 }
 
-function namesFiles(key: string): boolean {
-  return key === 'cordoned.log.dirs' || key.startsWith('ssl.')
+function isCheckedHere(key: string): boolean {
+  return key === 'cordoned.log.dirs' || /^(ssl|sasl)\./.test(key)
 }
 
 function isTooLong(value: string): boolean {

@@ -30,9 +30,6 @@ const OWN_DEFAULTS: ReadonlySet<string> = new Set<BrokerKey>([
   'group.consumer.assignors',
   'metric.reporters',
   'sasl.oauthbearer.expected.audience',
-  // Kafka 4.4 does not start without an audience and an issuer, which no client can notice.
-  'sasl.oauthbearer.allow.unverified.audience',
-  'sasl.oauthbearer.allow.unverified.issuer',
   // The releases with another default offer no share groups, but the gateway for Pub/Sub uses them.
   'group.share.partition.max.record.locks',
 ])

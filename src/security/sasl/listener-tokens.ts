@@ -6,7 +6,6 @@ import type { ReadFile } from '../listener-tls.ts'
 import type { Authenticated } from './exchange.ts'
 import { KeySet } from './key-set.ts'
 import type { TokenCheck } from './token-check.ts'
-import { unverifiedClaims } from './unverified-claims.ts'
 
 const UNSECURED_KEY = 'ottla.sasl.oauthbearer.unsecured'
 /**
@@ -14,6 +13,19 @@ const UNSECURED_KEY = 'ottla.sasl.oauthbearer.unsecured'
  * `org.apache.kafka.common.security.oauthbearer.internals.unsecured`.
  */
 const UNSECURED_HANDLER = '.OAuthBearerUnsecuredValidatorCallbackHandler'
+/** The claims that a signed token must have, and whose tokens would log in without the check. */
+const CLAIMS = [
+  {
+    key: 'sasl.oauthbearer.expected.audience',
+    allowKey: 'sasl.oauthbearer.allow.unverified.audience',
+    whose: 'for any other application',
+  },
+  {
+    key: 'sasl.oauthbearer.expected.issuer',
+    allowKey: 'sasl.oauthbearer.allow.unverified.issuer',
+    whose: 'of any issuer that shares the keys',
+  },
+] as const
 
 export interface ListenerTokensOptions {
   readonly config: BrokerConfig
@@ -51,22 +63,18 @@ export class ListenerTokens {
       url === null
         ? undefined
         : keySets.getOrInsertComputed(listener, () => this.#keySet(urlKey, url))
-    if (unsecured !== undefined) {
-      options.logger.warn(
-        { listener },
-        'unsigned tokens are accepted: clients can claim any identity',
-      )
+    if (unsecured === undefined) this.#requireExpectedClaims()
+    else {
+      const message = 'unsigned tokens are accepted: clients can claim any identity'
+      options.logger.warn({ listener }, message)
     }
-    this.#reportUnverifiedClaims()
   }
 
-  #reportUnverifiedClaims(): void {
-    const { config, listener, logger } = this.#options
-    for (const { key, allowKey, isAllowed, risk } of unverifiedClaims(config, listener)) {
-      if (isAllowed === false) throw this.#refusal(key, '', `is required, since ${allowKey}=false`)
-      if (isAllowed) continue
-      const advice = `set ${key}, or ${allowKey}=true if that is intended`
-      logger.warn({ listener, advice }, risk)
+  #requireExpectedClaims(): void {
+    for (const { key, allowKey, whose } of CLAIMS) {
+      if (this.#get(key)?.length || this.#get(allowKey)) continue
+      const reason = `is required, or tokens ${whose} would log in. If they should, set ${allowKey}=true`
+      throw this.#refusal(key, '', reason)
     }
   }
 

@@ -18,6 +18,8 @@ it.each(['produce orders --value tea', 'consume orders --from start --exit'])(
       listeners: `SASL_PLAINTEXT://${address}`,
       'sasl.enabled.mechanisms': 'OAUTHBEARER',
       'sasl.oauthbearer.jwks.endpoint.url': `file://${keys}`,
+      'sasl.oauthbearer.expected.audience': 'kafka',
+      'sasl.oauthbearer.expected.issuer': 'login',
     })
     const gateway = createServer((_, response) => response.writeHead(502).end())
     await once(gateway.listen(Number(provider.split(':')[1]), HOST), 'listening')

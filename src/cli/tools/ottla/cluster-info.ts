@@ -9,7 +9,6 @@ import { warnOfGaps } from './gaps.ts'
 import { memoryBounds } from './memory-bounds.ts'
 import { openPorts } from './open-ports.ts'
 import { facts, sections, table } from './output.ts'
-import { unverifiedTokens } from './unverified-tokens.ts'
 
 export const command: ClientCommand = {
   examples: [['ottla cluster info -b kafka.example.com:9092', '']],
@@ -65,7 +64,6 @@ export const command: ClientCommand = {
           unreachableNodes: links,
           underReplicatedPartitions: await underReplicated(client),
           openPorts: await openPorts(client, brokerIds),
-          unverifiedTokens: await unverifiedTokens(client, brokerIds),
           ...differences,
           bucketFailures: await bucketFailures(client, brokerIds),
           singleCopyTopics: await singleCopies(client, context, brokerIds),

@@ -337,10 +337,8 @@ test('mechanisms and PLAIN users can be changed while the broker runs', async ()
   await expect(topicsOf(kafka(broker, plain))).rejects.toThrow(/authentication/i)
   expect((await config('--add-config', users('user_bob="wrong-secret";'))).code).toBe(0)
   expect(await topicsOf(kafka(broker, plain))).toEqual([])
-  expect((await config('--add-config', users('without end'))).code).toBe(0)
-  expect(log.map(({ message }) => message)).toContain(
-    'new SASL settings are invalid; the old ones stay in use',
-  )
+  const refused = await config('--add-config', users('without end'))
+  expect(refused.stderr).toContain('listener SASL_PLAINTEXT: sasl.jaas.config')
   expect(await topicsOf(kafka(broker, plain))).toEqual([])
   await config(
     '--add-config',
@@ -351,11 +349,11 @@ test('mechanisms and PLAIN users can be changed while the broker runs', async ()
   await expect(topicsOf(kafka(broker, plain))).rejects.toThrow(/authentication/i)
 })
 
-test('a restart with invalid changes keeps the settings from before them', async () => {
+test('a restart that makes changes invalid keeps the settings from before them', async () => {
   const disk = new MemoryDisk()
   const keys = { listeners: 'SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0' }
-  const first = await start(keys, disk)
-  const change = 'listener.name.sasl_plaintext.plain.sasl.jaas.config=without end'
+  const first = await start({ ...keys, 'ottla.sasl.oauthbearer.unsecured': 'true' }, disk)
+  const change = 'listener.name.sasl_plaintext.sasl.enabled.mechanisms=OAUTHBEARER'
   const { code } = await tool([
     ...['kafka-configs', '--bootstrap-server', `127.0.0.1:${first.ports[1]}`],
     ...['--alter', '--broker', '1', '--add-config', change],

@@ -82,6 +82,8 @@ async function start(keys: Record<string, string> = {}): Promise<TestBroker> {
       listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
       'sasl.enabled.mechanisms': 'OAUTHBEARER',
       'connection.failed.authentication.delay.ms': '0',
+      'sasl.oauthbearer.expected.audience': 'others,ottla',
+      'sasl.oauthbearer.expected.issuer': 'https://issuer.test',
       ...keys,
     },
     recordingLogger(log),
@@ -93,8 +95,6 @@ async function start(keys: Record<string, string> = {}): Promise<TestBroker> {
 function startWithFile(keys: Record<string, string> = {}): Promise<TestBroker> {
   return start({
     'sasl.oauthbearer.jwks.endpoint.url': pathToFileURL(keyFile).href,
-    'sasl.oauthbearer.expected.audience': 'others,ottla',
-    'sasl.oauthbearer.expected.issuer': 'https://issuer.test',
     ...keys,
   })
 }
@@ -615,42 +615,38 @@ describe.each(['audience', 'issuer'])('without an expected %s', (claim) => {
   const key = `sasl.oauthbearer.expected.${claim}`
   const allowKey = `sasl.oauthbearer.allow.unverified.${claim}`
   const ofListener = 'listener.name.sasl_plaintext.oauthbearer.'
+  const refusal = new RegExp(`${key} is required, or tokens .* set ${allowKey}=true`)
 
-  /** Returns the warnings of a start, and what `cluster info` shows. */
-  async function warningsWith(keys: Record<string, string>) {
-    const { port } = await startWithFile(keys)
-    const login = [
-      'security.protocol=SASL_PLAINTEXT',
-      'sasl.mechanism=OAUTHBEARER',
-      `sasl.oauthbearer.token=${token()}`,
-      'default.api.timeout.ms=30000',
-    ].flatMap((each) => ['-X', each])
-    const { stdout } = await tool(['cluster', 'info', '-b', `127.0.0.1:${port}`, ...login])
-    expect(stdout).toContain('in service')
-    const logged = log.flatMap(({ level, fields }) => (level === 'warn' && fields['advice']) || [])
-    return { logged, shown: stdout.match(/^SASL_PLAINTEXT .*/gm) ?? [] }
-  }
-
-  test.each([{ [key]: '' }, { [ofListener + key]: '' }, { [key]: '', 'ottla.like': 'kafka-4.4' }])(
-    'a node starts, and warns: %o',
-    async (keys) => {
-      const naming = [expect.stringContaining(key)]
-      expect(await warningsWith(keys)).toEqual({ logged: naming, shown: naming })
-    },
-  )
+  test.each([
+    { [key]: '' },
+    { [key]: ' ' },
+    { [ofListener + key]: '' },
+    { [key]: '', 'ottla.like': 'kafka-3.9' },
+    { [key]: '', [allowKey]: 'true', [ofListener + allowKey]: 'false' },
+  ])('a node does not start: %o', async (keys) => {
+    await expect(startWithFile(keys)).rejects.toThrow(refusal)
+  })
 
   test.each([
     { [key]: '', [allowKey]: 'true' },
-    { [key]: '', [allowKey]: 'false', [ofListener + allowKey]: 'true' },
-    { [allowKey]: 'false' },
-    {},
-  ])('nothing warns if that is allowed, or if it has one: %o', async (keys) => {
-    expect(await warningsWith(keys)).toEqual({ logged: [], shown: [] })
+    { [key]: '', [ofListener + allowKey]: 'true' },
+  ])('any is accepted if that is allowed: %o', async (keys) => {
+    const broker = await startWithFile(keys)
+    expect(await refusalOf(broker, token({ [claim.slice(0, 3)]: 'other' }))).toBeUndefined()
   })
 
-  test('a node does not start if that is forbidden', async () => {
-    const starting = startWithFile({ [key]: '', [allowKey]: 'false' })
-    await expect(starting).rejects.toThrow(new RegExp(`${key}.*is required, since ${allowKey}`))
+  test('a running node does not take on the mechanism', async () => {
+    const { port } = await startWithFile({
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'ottla.sasl.users': 'ann:secret',
+      [key]: '',
+    })
+    const { stderr } = await tool([
+      ...['config', 'set', '--broker', '1', 'sasl.enabled.mechanisms=PLAIN,OAUTHBEARER'],
+      ...['-b', `127.0.0.1:${port}`, '-X', 'security.protocol=SASL_PLAINTEXT'],
+      ...['-X', 'sasl.mechanism=PLAIN', '-X', 'sasl.username=ann', '-X', 'sasl.password=secret'],
+    ])
+    expect(stderr).toMatch(refusal)
   })
 
   test('that is allowed, one that is set still counts', async () => {
