@@ -12,6 +12,7 @@ import {
 import { errorText } from '../base/error-text.ts'
 import type { Endpoint } from '../base/host-port.ts'
 import { NetworkError, type Socket, type Timer } from '../env/env.ts'
+import { RefusedSpelling } from '../security/sasl/sasl-client.ts'
 import { FramedConnection } from '../wire/framed-connection.ts'
 import { framedRequest } from '../wire/request-frame.ts'
 import { RequestsInFlight } from '../wire/requests-in-flight.ts'
@@ -123,7 +124,13 @@ export class BrokerConnection {
       return connection
     } catch (error) {
       connection.close()
-      throw error
+      if (!(error instanceof KafkaError)) throw error
+      if (!(error instanceof RefusedSpelling)) throw new BrokerError(error.code, error.message)
+      const redial: Dial = async (same) => ({
+        ...(await (dial ?? dialWith(world, settings))(same)),
+        authenticate: error.retry,
+      })
+      return BrokerConnection.open(world, node, settings, waiting, redial)
     }
   }
 
@@ -241,14 +248,10 @@ export class BrokerConnection {
       authenticate: (authBytes: Buffer) =>
         this.request('SaslAuthenticate', { authBytes }, timeoutMs),
     }
-    try {
-      const sessionMs = await authenticate(send)
-      const usedMs = Math.max(MIN_SESSION_MS, SESSION_SHARE * sessionMs)
-      const renewAtMs = this.#world.clock.monotonicMs() + usedMs
-      if (sessionMs > 0) this.#session = { renewAtMs, authenticate }
-    } catch (error) {
-      throw error instanceof KafkaError ? new BrokerError(error.code, error.message) : error
-    }
+    const sessionMs = await authenticate(send)
+    const usedMs = Math.max(MIN_SESSION_MS, SESSION_SHARE * sessionMs)
+    const renewAtMs = this.#world.clock.monotonicMs() + usedMs
+    if (sessionMs > 0) this.#session = { renewAtMs, authenticate }
   }
 
   /** Calls `send` at once, unless the session is near its end and must be renewed first. */

@@ -18,6 +18,7 @@ import {
   NetworkError,
   type TlsClientSettings,
 } from '../../env/env.ts'
+import { RefusedSpelling } from '../../security/sasl/sasl-client.ts'
 import { FramedConnection } from '../../wire/framed-connection.ts'
 import { framedRequest } from '../../wire/request-frame.ts'
 import { type OnBytes, RequestsInFlight } from '../../wire/requests-in-flight.ts'
@@ -239,17 +240,21 @@ export class ReconnectingPeer implements Peer {
     })
   }
 
-  #connect(): void {
+  #connect(authenticate = this.#options.login?.authenticate): void {
     const attempt = ++this.#attempt
     this.#connecting = true
-    this.#open(attempt).catch((error: unknown) => {
+    this.#open(attempt, authenticate).catch((error: unknown) => {
       if (attempt !== this.#attempt) return
+      if (error instanceof RefusedSpelling) {
+        this.#forgetConnection()
+        return this.#connect(error.retry)
+      }
       const code = error instanceof NetworkError ? error.code : 'ELOGIN'
       this.#drop(this.#error(code, error instanceof Error ? error.message : String(error)))
     })
   }
 
-  async #open(attempt: number): Promise<void> {
+  async #open(attempt: number, authenticate: PeerLogin['authenticate']): Promise<void> {
     const { network, endpoint, maxFrameBytes, login } = this.#options
     const tls = await login?.tlsFor(endpoint.host)
     const socket = await network.connect(endpoint.host, endpoint.port, tls)
@@ -266,8 +271,8 @@ export class ReconnectingPeer implements Peer {
     })
     this.#connection = connection
     this.#freshUntilMs = Number.POSITIVE_INFINITY
-    if (login?.authenticate !== undefined) {
-      const sessionMs = await login.authenticate({
+    if (authenticate !== undefined) {
+      const sessionMs = await authenticate({
         handshake: (mechanism) => this.#sendLogin('SaslHandshake', 1, { mechanism }),
         authenticate: (authBytes) => this.#sendLogin('SaslAuthenticate', 2, { authBytes }),
       })

@@ -4,9 +4,11 @@ import { pause } from '../../env/pause.ts'
 import { type Authenticated, SaslFailure } from './exchange.ts'
 import { PasswordSalting } from './password-salting.ts'
 import { authenticate, type SaltPassword, type SaslCredentials } from './sasl-client.ts'
+import { spellingsOf } from './scram.ts'
 import type { SaslMechanisms } from './session.ts'
 
-const PASSWORD_MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
+const SCRAM_MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
+const PASSWORD_MECHANISMS = ['PLAIN', ...SCRAM_MECHANISMS] as const
 
 export interface HttpClient {
   /** The value of the Authorization header. */
@@ -98,5 +100,12 @@ export function credentialsIn(authorization: string): readonly SaslCredentials[]
 }
 
 function withEachMechanism(login: NonNullable<HttpClient['login']>): SaslCredentials[] {
-  return PASSWORD_MECHANISMS.map((mechanism) => ({ mechanism, ...login }))
+  const { username } = login
+  const [, ...normalized] = spellingsOf(login.password)
+  return [
+    ...PASSWORD_MECHANISMS.map((mechanism) => ({ mechanism, ...login })),
+    ...normalized.flatMap((password) =>
+      SCRAM_MECHANISMS.map((mechanism) => ({ mechanism, username, password })),
+    ),
+  ]
 }

@@ -23,6 +23,7 @@ import {
   type ScramMechanism,
   type ScramToken,
   type ScramUsers,
+  spellingsOf,
   textSalt,
 } from './scram.ts'
 import type { KnownPassword, SaslMechanisms } from './session.ts'
@@ -163,7 +164,9 @@ export class ListenerSasl implements SaslMechanisms {
     const current = this.#usersOf(mechanism).credentialOf(username)
     if (current === undefined) return false
     const { salt, iterations, storedKey } = current
-    return this.#derived.of(mechanism, password, salt, iterations).storedKey.equals(storedKey)
+    return spellingsOf(password).some((each) =>
+      this.#derived.of(mechanism, each, salt, iterations).storedKey.equals(storedKey),
+    )
   }
 
   /**
@@ -188,10 +191,13 @@ export class ListenerSasl implements SaslMechanisms {
           () => usual.credentialOf(user)?.storedKey.equals(stored.storedKey) === true,
         )
       },
-      secondCredentialOf: (user, { salt, iterations }) => {
-        if (user !== own?.username) return undefined
-        const derived = this.#derived.of(mechanism, own.password, salt, iterations)
-        return until(derived, () => this.accepts(mechanism, own))
+      otherCredentialsOf: (user, { salt, iterations }) => {
+        if (user !== own?.username) {
+          return onDisk.credentialOf(mechanism, user) ? [] : this.#normalized(mechanism, user)
+        }
+        return spellingsOf(own.password)
+          .map((password) => this.#derived.of(mechanism, password, salt, iterations))
+          .map((derived) => until(derived, () => this.accepts(mechanism, own)))
       },
     }
   }
@@ -223,6 +229,10 @@ export class ListenerSasl implements SaslMechanisms {
       credentialOf: (user) =>
         this.#options.credentials.credentialOf(mechanism, user) ??
         this.#configuredCredential(mechanism, user),
+      otherCredentialsOf: (user) =>
+        this.#options.credentials.credentialOf(mechanism, user)
+          ? []
+          : this.#normalized(mechanism, user),
       tokenOf: (tokenId) => this.#tokenOf(mechanism, tokenId),
       saltFor: (user) => this.#saltFor(user),
       nonce: () => this.#options.random.bytes(24).toString('base64url'),
@@ -265,6 +275,12 @@ export class ListenerSasl implements SaslMechanisms {
     const password = this.#ownUsers.get(user)
     if (password === undefined) return undefined
     return this.#derived.of(mechanism, password, this.#saltFor(user))
+  }
+
+  /** Returns the credential of a configured password in NFKC, with which older nodes log in. */
+  #normalized(mechanism: ScramMechanism, user: string): ScramCredential[] {
+    const [, ...others] = spellingsOf(this.#ownUsers.get(user) ?? '')
+    return others.map((password) => this.#derived.of(mechanism, password, this.#saltFor(user)))
   }
 
   #configuredPasswords(): ReadonlyMap<string, string> {

@@ -1,7 +1,6 @@
 import { createHmac, pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
 import { keepNewest } from '../../base/keep-newest.ts'
-import { normalizeUnicode } from '../../base/normalized.ts'
 import type { Random } from '../../env/env.ts'
 import { TooManyLogins } from './exchange.ts'
 import type { SaltPassword } from './sasl-client.ts'
@@ -71,11 +70,7 @@ export class PasswordSalting {
     }
     const { name, length } = hashOf(mechanism)
     return new Promise((resolve, reject) => {
-      const run = () =>
-        derive(normalizeUnicode(password, 'NFKC'), salt, iterations, length, name).then(
-          resolve,
-          reject,
-        )
+      const run = () => derive(password, salt, iterations, length, name).then(resolve, reject)
       waiting.users.set(user, [...own, run])
       waiting.count++
       if (!this.#isWorking) void this.#work()

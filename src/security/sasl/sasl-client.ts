@@ -6,7 +6,7 @@ import {
   type SaslHandshakeResponse,
 } from '#protocol'
 import type { Random } from '../../env/env.ts'
-import { hashOf, type ScramMechanism, saltedPassword } from './scram.ts'
+import { hashOf, type ScramMechanism, saltedPassword, spellingsOf } from './scram.ts'
 
 export type SaslCredentials =
   | {
@@ -30,6 +30,19 @@ export interface SaslRequests {
 
 /** Like `saltedPassword`, which blocks the event loop for some ms. */
 export type SaltPassword = (...given: Parameters<typeof saltedPassword>) => Buffer | Promise<Buffer>
+
+/**
+ * A refused SCRAM password whose credential an earlier release may have hashed in NFKC. A broker
+ * closes the connection after a refusal, so `retry` needs a new one.
+ */
+export class RefusedSpelling extends KafkaError {
+  readonly retry: (send: SaslRequests) => Promise<number>
+
+  constructor({ code, message }: KafkaError, retry: RefusedSpelling['retry']) {
+    super(code, message)
+    this.retry = retry
+  }
+}
 
 /**
  * Authenticates with a broker. Resolves to the session lifetime in ms, or 0 if it is unlimited.
@@ -66,7 +79,14 @@ export async function authenticate(
       await step('\u0001', 'the broker rejected the token, and its log says why: ')
   } else {
     const clientNonce = random.bytes(18).toString('base64')
-    await scram(sasl.mechanism, sasl, clientNonce, step, salt)
+    try {
+      await scram(sasl.mechanism, sasl, clientNonce, step, salt)
+    } catch (error) {
+      const [, password] = spellingsOf(sasl.password)
+      if (password === undefined || !(error instanceof KafkaError)) throw error
+      const normalized = { ...sasl, password }
+      throw new RefusedSpelling(error, (again) => authenticate(normalized, again, random, salt))
+    }
   }
   return sessionMs
 }

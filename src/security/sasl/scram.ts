@@ -50,7 +50,7 @@ export function hashOf(mechanism: ScramMechanism) {
     : ({ name: 'sha512', length: 64 } as const)
 }
 
-/** SaltedPassword of RFC 5802, section 3. */
+/** SaltedPassword of RFC 5802, section 3. Like Kafka and its clients, it skips SASLprep. */
 export function saltedPassword(
   mechanism: ScramMechanism,
   password: string,
@@ -58,7 +58,15 @@ export function saltedPassword(
   iterations: number,
 ): Buffer {
   const { name, length } = hashOf(mechanism)
-  return pbkdf2Sync(normalizeUnicode(password, 'NFKC'), salt, iterations, length, name)
+  return pbkdf2Sync(password, salt, iterations, length, name)
+}
+
+/**
+ * Returns a password, and its form in NFKC if that differs, as `m2` does from `m²`. Releases up to
+ * 0.8.0 hash that form, when they store a credential and when they log in.
+ */
+export function spellingsOf(password: string): string[] {
+  return [...new Set([password, normalizeUnicode(password, 'NFKC')])]
 }
 
 export function credentialFrom(
@@ -86,8 +94,8 @@ export interface ScramToken {
 
 export interface ScramUsers {
   credentialOf(user: string): EarlyCredential | undefined
-  /** Returns the credential of a second password, with the salt and the iterations of `first`. */
-  secondCredentialOf?(user: string, first: ScramCredential): EarlyCredential | undefined
+  /** Returns the credentials of further passwords, with the salt and the iterations of `first`. */
+  otherCredentialsOf?(user: string, first: ScramCredential): readonly EarlyCredential[]
   /** Finds a delegation token by its id. Undefined if tokens are not supported. */
   tokenOf?(tokenId: string): ScramToken | undefined
   /**
@@ -103,7 +111,7 @@ export interface ScramUsers {
 interface FirstMessages {
   readonly user: string
   readonly credential: EarlyCredential
-  readonly second: EarlyCredential | undefined
+  readonly others: readonly EarlyCredential[]
   readonly token: ScramToken | undefined
   readonly known: boolean
   readonly clientNonce: string
@@ -149,7 +157,7 @@ export class ScramExchange implements SaslExchange {
     this.#first = {
       user,
       credential,
-      second: isToken ? undefined : this.#users.secondCredentialOf?.(user, credential),
+      others: isToken ? [] : (this.#users.otherCredentialsOf?.(user, credential) ?? []),
       token: delegation,
       known: stored !== undefined,
       clientNonce,
@@ -179,8 +187,8 @@ export class ScramExchange implements SaslExchange {
       const clientKey = signature.map((byte, index) => byte ^ proof[index]!)
       return timingSafeEqual(createHash(hash).update(clientKey).digest(), storedKey)
     }
-    const { user: name, credential, second, known } = first
-    const proven = second && isProven(second) ? second : isProven(credential) && known && credential
+    const { user: name, credential, others, known } = first
+    const proven = others.find(isProven) ?? (isProven(credential) && known && credential)
     if (!proven) throw this.#refusal()
     const { serverKey, isRevoked } = proven
     const verifier = createHmac(hash, serverKey).update(signed).digest('base64')

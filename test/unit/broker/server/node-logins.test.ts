@@ -21,6 +21,13 @@ async function startPair() {
   const disks = IDS.map(() => new MemoryDisk())
   const nodes: TestBroker[] = []
   const stopAll = () => Promise.all(nodes.splice(0).map((node) => node.close()))
+  const stop = (id: number) =>
+    nodes
+      .splice(
+        nodes.findIndex((node) => node.context.config.get('node.id') === id),
+        1,
+      )[0]
+      ?.close()
   onTestFinished(async () => void (await stopAll()))
   const start = async (id: number, more = {}) => {
     const settings = {
@@ -53,7 +60,7 @@ async function startPair() {
     IDS.map((id) => start(id, { 'ottla.sasl.users': 'node-0:secret,node-1:secret' })),
   )
   for (const id of IDS) await user(`create node-${id} -p secret`)
-  return { log, start, stopAll, user, logIn }
+  return { log, start, stop, stopAll, user, logIn }
 }
 
 it('start again by the users on their disks, without those that are gone', async () => {
@@ -77,6 +84,21 @@ it('start again by the users on their disks, without those that are gone', async
   await expect(logIn('ann', 'secret')).rejects.toThrow('invalid credentials')
   await Promise.all([alone, start(1)])
   expect(await ask()).toMatchObject({ errorCode: 0 })
+  expect(log).toEqual([])
+})
+
+it('log in to each other with a password that an earlier release has stored in NFKC', async () => {
+  const { log, start, stop, stopAll, user } = await startPair()
+  for (const id of IDS) await user(`update node-${id} -p 80m2`)
+  await stopAll()
+  log.length = 0
+  const login = (id: number) => `ScramLoginModule required username="node-${id}" password="80m²";`
+  await Promise.all(IDS.map((id) => start(id, { 'sasl.jaas.config': login(id) })))
+  // From now on, only the stored credentials count.
+  await user('create ann -p secret')
+  await stop(1)
+  await start(1, { 'sasl.jaas.config': login(1) })
+  await user('create bob -p secret')
   expect(log).toEqual([])
 })
 
