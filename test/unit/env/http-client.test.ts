@@ -1,3 +1,4 @@
+import tls from 'node:tls'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { OutgoingHttp, OutgoingHttpOptions } from '../../../src/env/env.ts'
 import { NodeHttpClient } from '../../../src/env/node/http/http-client.ts'
@@ -120,6 +121,21 @@ describe('outgoing HTTP', () => {
       const plain = receiver.hook().url.replace('http', 'https')
       await expect(post(plain)).rejects.toThrow(/^TLS: [a-z ]+$/)
     } finally {
+      await secure.close()
+    }
+  })
+
+  it("keeps the process's own CAs beside a private one", { tags: 'system' }, async () => {
+    const [own, other] = await Promise.all([1, 2].map(() => selfSigned(['127.0.0.1'], Date.now())))
+    const secure = await startReceiver({ key: own.privateKey, cert: own.certificate })
+    const before = tls.getCACertificates()
+    // NODE_EXTRA_CA_CERTS and --use-system-ca add to this list when a process starts.
+    tls.setDefaultCACertificates([...before, own.certificate])
+    try {
+      const { post } = clientWith({ trusted: other.certificate })
+      expect((await post(secure.hook().url)).status).toBe(204)
+    } finally {
+      tls.setDefaultCACertificates(before)
       await secure.close()
     }
   })

@@ -211,7 +211,7 @@ function contextFor({ trusted, identity }: OutgoingHttpOptions): tls.SecureConte
     tls.createSecureContext({
       ...(trusted === undefined
         ? {}
-        : { ca: [...tls.rootCertificates, trusted], allowPartialTrustChain: true }),
+        : { ca: [...tls.getCACertificates(), trusted], allowPartialTrustChain: true }),
       ...(identity && { key: identity.privateKey, cert: identity.certificateChain }),
     }),
   )
