@@ -1,6 +1,5 @@
 import { canonicalAddress } from '../../base/ip-address.ts'
 import { didYouMean } from '../../base/nearest.ts'
-import { refuseTopicName } from '../../broker/metadata/topic-name.ts'
 import {
   type Acl,
   CLUSTER_NAME,
@@ -11,6 +10,7 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../security/acls/acl.ts'
+import { mistakeInAcl } from '../../security/acls/acl-mistakes.ts'
 import type { AclFields } from './fields.ts'
 import type { Path, YamlFile } from './yaml-file.ts'
 
@@ -128,33 +128,24 @@ function operationOf({ text, refuse }: Word): Operation {
   return refuse(`unknown operation ${text}${hint}`)
 }
 
-function principalOf({ text, refuse }: Word): string {
-  const colon = text.indexOf(':')
-  const name = text.slice(colon + 1)
-  if (name.trim() === '') refuse(`${text} has no name`)
-  // All clients have principals of this one type.
-  const principal = USER + name.trim()
-  if (colon !== -1 && text !== principal) refuse(`${text} is no user; did you mean ${principal}?`)
-  if (name.endsWith(WILDCARD) && name !== WILDCARD) refuse(`${text}: users have no prefixes`)
-  return principal
+function principalOf(word: Word): string {
+  const principal = word.text.includes(':') ? word.text : USER + word.text.trim()
+  return checked({ principal }, word).principal
 }
 
-function hostOf({ text, refuse }: Word): string {
-  if (text === WILDCARD) return text
-  return canonicalAddress(text) ?? refuse(`the host ${text} must be one IP address, or '*'`)
+function hostOf(word: Word): string {
+  return checked({ host: canonicalAddress(word.text) ?? word.text }, word).host
 }
 
-function patternOf(
-  { text, refuse }: Word,
-  type: number,
-): Pick<Acl, 'resourceName' | 'patternType'> {
-  if (text === WILDCARD) return { resourceName: text, patternType: PatternType.LITERAL }
-  const isPrefix = text.endsWith(WILDCARD)
+function patternOf(word: Word, resourceType: number) {
+  const { text } = word
+  const isPrefix = text.endsWith(WILDCARD) && text !== WILDCARD
   const resourceName = isPrefix ? text.slice(0, -1) : text
-  if (resourceName.includes(WILDCARD)) refuse(`${text}: a * can only end a name`)
-  // Gateways keep other things under the names of topics, so only what looks like a list is refused.
-  if (type === ResourceType.TOPIC && /[,\s]/.test(text)) {
-    refuse(`${text}: ${refuseTopicName(resourceName)}; write several as [a, b]`)
-  }
-  return { resourceName, patternType: isPrefix ? PatternType.PREFIXED : PatternType.LITERAL }
+  const patternType = isPrefix ? PatternType.PREFIXED : PatternType.LITERAL
+  return checked({ resourceType, resourceName, patternType }, word)
+}
+
+function checked<Fields extends Partial<Acl>>(fields: Fields, { refuse }: Word): Fields {
+  const mistake = mistakeInAcl(fields)
+  return mistake === undefined ? fields : refuse(mistake)
 }

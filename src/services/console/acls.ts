@@ -11,6 +11,7 @@ import {
   Permission,
   ResourceType,
 } from '../../security/acls/acl.ts'
+import { mistakeInAcl } from '../../security/acls/acl-mistakes.ts'
 import type { AclData, AclsData } from './data.ts'
 import { type ActionRequest, type ConsoleRequest, forLog } from './request.ts'
 
@@ -40,7 +41,10 @@ export async function aclsData({ client, user }: ConsoleRequest): Promise<AclsDa
 }
 
 export async function addAcl(request: ActionRequest): Promise<void> {
-  await createAcls(request.client, [aclIn(request)])
+  const acl = aclIn(request)
+  const mistake = mistakeInAcl(acl)
+  if (mistake !== undefined) throw new HttpError(400, mistake)
+  await createAcls(request.client, [acl])
 }
 
 export async function removeAcl(request: ActionRequest): Promise<void> {

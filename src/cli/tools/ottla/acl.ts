@@ -10,6 +10,7 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../../security/acls/acl.ts'
+import { mistakeInAcl } from '../../../security/acls/acl-mistakes.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { operationName, operationOf, permissionName, resourceName } from '../acl-words.ts'
@@ -70,9 +71,11 @@ export const command: ClientCommand = {
         if (who.length === 0) throw new UsageError('--allow or --deny is needed')
         const operations = operationsOf(options) ?? [Operation.ALL]
         const host = options.one('host') ?? WILDCARD
-        const acls = resources.flatMap((resource) =>
-          who.flatMap((each) =>
-            operations.map((operation) => ({ ...resource, ...each, host, operation })),
+        const acls = withoutMistakes(
+          resources.flatMap((resource) =>
+            who.flatMap((each) =>
+              operations.map((operation) => ({ ...resource, ...each, host, operation })),
+            ),
           ),
         )
         await createAcls(client, acls)
@@ -85,7 +88,7 @@ export const command: ClientCommand = {
       summary: 'delete all ACLs that match the options',
       options: { ...whoOptions, ...resourceOptions },
       async run(client, options, context) {
-        const resources = resourcesOf(options)
+        const resources = resourcesOf(options).flatMap(withLiteral)
         const who = whoOf(options)
         if (resources.length + who.length === 0) {
           throw new UsageError('a resource or a user is needed, or all ACLs would be deleted')
@@ -107,6 +110,26 @@ export const command: ClientCommand = {
   },
 }
 
+/** Gives each resource those of the operations that it has. Throws if another ACL cannot match. */
+function withoutMistakes(all: readonly Acl[]): Acl[] {
+  const fitting = all.filter(
+    ({ resourceType, operation }) => mistakeInAcl({ resourceType, operation }) === undefined,
+  )
+  const types = new Set(fitting.map(({ resourceType }) => resourceType))
+  const operations = new Set(fitting.map(({ operation }) => operation))
+  const idle = all.filter((acl) => !types.has(acl.resourceType) || !operations.has(acl.operation))
+  const mistake = [...fitting, ...idle].map(mistakeInAcl).find((each) => each !== undefined)
+  if (mistake !== undefined) throw new UsageError(mistake)
+  return fitting
+}
+
+/** Adds the literal name that is written like a prefix, which Kafka's tools can create. */
+function withLiteral(resource: Resource): Resource[] {
+  if (resource.patternType !== PatternType.PREFIXED) return [resource]
+  const resourceName = `${resource.resourceName}*`
+  return [resource, { ...resource, resourceName, patternType: PatternType.LITERAL }]
+}
+
 const patternOf = ({ patternType, resourceName: name }: Acl) =>
   patternType === PatternType.PREFIXED ? `${name}*` : name
 
@@ -125,6 +148,8 @@ function optionsOf(acl: Acl): string {
 
 function aclTable(acls: readonly Acl[], empty = 'no access control lists'): Output {
   const lower = (name: string) => name.toLowerCase().replaceAll('_', ' ')
+  const looksLikePrefix = ({ patternType, resourceName: name }: Acl) =>
+    patternType === PatternType.LITERAL && name !== WILDCARD && name.endsWith(WILDCARD)
   return table(
     ['principal', 'may', 'operation', 'resource', 'name', 'host'],
     acls.map((each) => [
@@ -132,7 +157,7 @@ function aclTable(acls: readonly Acl[], empty = 'no access control lists'): Outp
       permissionName(each.permissionType) === 'ALLOW' ? 'yes' : 'no',
       lower(operationName(each.operation)),
       lower(resourceName(each.resourceType)),
-      patternOf(each),
+      looksLikePrefix(each) ? `${each.resourceName} (literal)` : patternOf(each),
       each.host,
     ]),
     empty,

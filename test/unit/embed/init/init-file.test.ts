@@ -43,8 +43,8 @@ it.each([
   [`${ACL}host: []`, 'line 4: host must be a string, or a list of one or more'],
   [`${ACL}host: 10.0.0.0/8`, 'line 4: the host 10.0.0.0/8 must be one IP address'],
   [`${ACL}deny: user:bob`, 'line 4: user:bob is no user; did you mean User:bob?'],
-  [`${ACL}deny: team-*`, 'line 4: team-*: users have no prefixes'],
-  [`${ACL}group: a*b`, 'line 4: a*b: a * can only end a name'],
+  [`${ACL}deny: team-*`, 'line 4: User:team-*: users have no prefixes'],
+  [`${ACL}group: a*b`, 'line 4: a*b: a * within a name or a prefix is no wildcard'],
   [`${ACL}operation: cluster-action`, 'line 4: cluster-action is no operation on a topic'],
   [
     `${ACL}group: g\n  operation: write`,

@@ -178,7 +178,10 @@ describe('the services in the console', () => {
     }
     expect(await visitor.post('acls', acl)).toEqual({})
     expect(await totals()).toEqual([0, 0])
-    expect(await visitor.post('acls', { ...acl, principal: 'ann' })).toMatch(/^400 /)
+    expect(await visitor.post('acls', { ...acl, principal: 'ann' })).toMatch(/^400 .*User:ann/)
+    const literal = { ...acl, resourceName: 'pub*', isPrefix: false }
+    expect(await visitor.post('acls', literal)).toMatch(/^400 .*did you mean the prefix pub\?/)
+    expect(await visitor.delete('acls', literal)).toBe('404 there is no such ACL')
     expect(await visitor.delete('acls', { ...acl, operation: 'any' })).toMatch(
       /^400 operation must be one of all, read/,
     )
