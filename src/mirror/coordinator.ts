@@ -1,4 +1,4 @@
-import type { MirrorProblem, SyncStatus } from '#protocol'
+import type { MirrorProblem, SourceTopic, SyncStatus } from '#protocol'
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { Timer } from '../env/env.ts'
 import { syncAcls } from './acl-sync.ts'
@@ -96,7 +96,7 @@ export class Coordinator {
       await whileDoing('group offsets may expire', this.#offsets.renewAlone()).catch(failed)
     }
     const omissions = this.#omissions(synced)
-    const notes = [...this.#notes(aclCount, synced), ...omissions]
+    const notes = [...this.#notes(synced), ...omissions]
     this.status = { syncedAtMs, aclCount, groupCount, problems, notes }
     return { ...synced, problems, omissions }
   }
@@ -108,11 +108,13 @@ export class Coordinator {
     const plan = await whileDoing('the source', planTopics(cluster, this.source, mirror))
     const syncing = mirror.copiesAcls ? syncAcls(cluster, this.source, name, plan.names) : undefined
     const acls = syncing && (await whileDoing('ACLs are not copied', syncing).catch(failed))
-    for (const problem of [...plan.problems, ...(acls?.problems ?? [])]) problems.push(problem)
+    for (const problem of plan.problems) problems.push(problem)
+    const isCopy = (topic: SourceTopic) => cluster.image.topicsByName.get(topic.name)?.mirrored
+    const outdated = syncing && !acls ? plan.outdated.filter(isCopy) : plan.outdated
     for (const topicId of plan.recreatedIds) {
       await cluster.alter(name, { type: 'fail', topicId, reason: RECREATED })
     }
-    for (const topics of inChanges(plan.outdated, ({ leaderEpochs }) => leaderEpochs.length)) {
+    for (const topics of inChanges(outdated, ({ leaderEpochs }) => leaderEpochs.length)) {
       const refused = await cluster.alter(name, { type: 'follow', topics })
       this.#hasChangedTopics ||= refused.length < topics.length
       problems.push(...refused)
@@ -131,13 +133,9 @@ export class Coordinator {
     ]
   }
 
-  #notes(aclCount: number, { groups }: SyncedOffsets): string[] {
+  #notes({ groups }: SyncedOffsets): string[] {
     const active = groups.filter(({ isActiveHere }) => isActiveHere).map(({ groupId }) => groupId)
-    const isUnguarded = aclCount > 0 && !this.#cluster.host.config.get('authorizer.class.name')
-    return [
-      ...(active.length > 0 ? [leftAlone(active)] : []),
-      ...(isUnguarded ? ['the ACLs have no effect here without authorizer.class.name'] : []),
-    ]
+    return active.length > 0 ? [leftAlone(active)] : []
   }
 }
 

@@ -105,7 +105,7 @@ async function requireWorkable(
     const alike = problems.filter(({ message }) => message === first.message)
     throw refusal(`${someOf(alike.map(({ topic }) => topic ?? ''))}: ${first.message}`)
   }
-  if (mirror.copiesAcls) await whileDoing('ACLs cannot be copied', sourceAcls(source))
+  if (mirror.copiesAcls) await whileDoing('ACLs cannot be copied', sourceAcls(cluster, source))
 }
 
 async function unreadable(source: KafkaClient, names: readonly string[]) {

@@ -225,6 +225,6 @@ function decideAcls(
   const reasons = new Set(response.flatMap(({ error }) => error?.message ?? []))
   return {
     records: [...removals, ...records],
-    response: [...reasons].map((why) => ({ topic: null, message: `ACLs are not copied: ${why}` })),
+    response: [...reasons].map((message) => ({ topic: null, message })),
   }
 }

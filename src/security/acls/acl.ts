@@ -114,9 +114,14 @@ function passesPattern(acl: Acl, { resourceName, patternType }: AclFilter): bool
 }
 
 /** Reports whether the resource pattern of the ACL matches a name. */
-function covers({ patternType, resourceName }: Acl, name: string): boolean {
+export function covers({ patternType, resourceName }: Acl, name: string): boolean {
   if (patternType === PatternType.PREFIXED) return name.startsWith(resourceName)
   return resourceName === name || resourceName === WILDCARD
+}
+
+/** Reports whether the resource pattern of the ACL matches every name. */
+export function isWildcard({ patternType, resourceName }: Acl): boolean {
+  return patternType === PatternType.LITERAL && resourceName === WILDCARD
 }
 
 const IMPLY_DESCRIBE: ReadonlySet<number> = new Set([

@@ -80,7 +80,11 @@ const OWN_GROUP_PREFIXES = ['ottla-pubsub-', 'ottla-webhook', 'ottla-queries', '
  * Returns the prefix that an ACL's name needs to allow this operation, or undefined if any ACL will
  * do. Ottla's own topics are guarded because they hold secrets, and the rights of jobs.
  */
-function guardOf(operation: Operation, type: ResourceType, name: string): string | undefined {
+export function guardOf(
+  operation: Operation,
+  type: ResourceType,
+  name: string,
+): string | undefined {
   if (type === ResourceType.TOPIC) return name.startsWith(OWN_PREFIX) ? OWN_PREFIX : undefined
   const isLook = operation === Operation.DESCRIBE || operation === Operation.DESCRIBE_CONFIGS
   if (type !== ResourceType.GROUP || isLook) return undefined

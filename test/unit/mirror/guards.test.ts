@@ -146,7 +146,7 @@ describe('creating a mirror', () => {
     await eventually(() => copy.must('mirror describe m')).toContain(`${note} here: wiki.*\n`)
     await copy.must('acl create --allow ann -t wiki.*')
     await eventually(() => copy.must('mirror describe m')).not.toContain(note)
-    await source.must('acl create --deny bob -t wiki.*')
+    await source.must('acl create --allow bob -t wiki.*')
     const { stdout, stderr } = await copy.ottla('mirror stop m --quiet-time 1')
     expect(stdout + stderr).toContain(`${note} here: wiki.*\n`)
   })
