@@ -135,7 +135,12 @@ class Run {
     const source = this.#source
     try {
       const lists = Object.entries(this.#hidden).map(([key, names]) => [key, `${names}`])
-      const config = { 'schema.include.list': 'public', 'signal.data.collection': 'public.signals' }
+      const config = {
+        'schema.include.list': 'public',
+        'signal.data.collection': 'public.signals',
+        // The lists keep the names that columns had before their table was renamed.
+        'ottla.unmatched.patterns': `${Object.values(this.#hidden)}`,
+      }
       if (!this.#isRunning) await source.start({ ...config, ...Object.fromEntries(lists) })
       this.#isRunning = true
       await source.catchUp()

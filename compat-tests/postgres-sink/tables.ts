@@ -2,6 +2,15 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type Checks, change, EVOLVE, envelope, field, struct, UPSERT } from './harness.ts'
 
 export const tableChecks: Checks = {
+  async 'a misspelt exclusion fails the task before its field is written'(scene) {
+    const record = { key: '7', value: { id: 1, email: 'secret' } }
+    const misspelt = { ...EVOLVE, 'field.exclude.list': 'emial' }
+    await rejects((await scene.sink(misspelt)).put(record), /Did you mean email\?/)
+    await (await scene.sink({ ...EVOLVE, 'field.exclude.list': 'other:emial' })).put(record)
+    await rejects((await scene.sink({ ...misspelt, name: 'late' })).put(record), /Did you mean/)
+    deepEqual(await scene.rows('select * from t'), ['1|secret'])
+  },
+
   async 'upserts and deletes; a table is created and extended from plain JSON'(scene) {
     const sink = await scene.sink({ ...UPSERT, ...EVOLVE })
     await sink.put(

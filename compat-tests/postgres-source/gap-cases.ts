@@ -55,7 +55,7 @@ export const GAP_CASES: Readonly<Record<string, GapCase>> = {
   },
   'a table with rows that gets a captured name': {
     tables: filled('away'),
-    config: { 'table.exclude.list': 'public.away' },
+    config: { 'table.exclude.list': 'public.away', 'ottla.unmatched.patterns': 'public.away' },
     statements: ['alter table away rename to u'],
     warning: ADDED,
   },

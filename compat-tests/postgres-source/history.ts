@@ -116,6 +116,15 @@ export const historyChecks: Checks = {
     equal(pipeline.events.at(-1)?.after?.['address'], 'secret')
   },
 
+  async 'the former name of a column counts as a match only while the column is hidden'(pipeline) {
+    await stoppedAfter(pipeline, PEOPLE, { [MASK]: 'public.t.email' })
+    await pipeline.sql('alter table t rename email to mail')
+    await resume(pipeline, { [MASK]: 'public.t.email,public.t.mail' })
+    await resume(pipeline, { [MASK]: 'public.t.email,public.t.mail' })
+    await resume(pipeline, { [MASK]: 'public.t.note' })
+    await fails(resume(pipeline, { [MASK]: 'public.t.email' }), /Did you mean public.t.mail/)
+  },
+
   async 'a hidden column stays so in the changes of a column or partition that is gone'(pipeline) {
     const parted = `create table p (id int, email text) partition by list (id);
       create table part partition of p default`
@@ -146,15 +155,16 @@ export const historyChecks: Checks = {
     await stoppedAfter(pipeline, PEOPLE, config)
     await pipeline.sql(`alter table t drop constraint t_pkey, add primary key (email);
       alter table t alter note type text[] using '{secret}'; update t set id = 2`)
-    await fails(resume(pipeline), /public.t.note has no text to mask/)
+    const rekeyed = { 'message.key.columns': 'public.t:id' }
+    await fails(resume(pipeline, rekeyed), /public.t.note .*(no|neither) text/)
     const both = { 'column.exclude.list': 'public.t.email,public.t.note' }
-    await fails(resume(pipeline, both), /excluded column public.t.email has become part of the key/)
-    await resume(pipeline, { ...both, 'message.key.columns': 'public.t:id' })
+    await fails(resume(pipeline, both), /excluded column public.t.email is part of the key/)
+    await resume(pipeline, { ...both, ...rekeyed })
     assertHidden(pipeline)
   },
 
   async 'a config that shows nothing hidden keeps running'(pipeline) {
-    const config = { [MASK]: 'public.t.email', 'column.truncate.to.1.chars': 'public.t.n' }
+    const config = { [MASK]: 'public.t.email', 'column.truncate.to.1.chars': 'public.t.n.*' }
     await stoppedAfter(pipeline, `${PEOPLE}; alter table t add n int`, config)
     await pipeline.sql(`insert into t values (2, 'secret', 'y', 22); alter table t alter n type text;
       alter table t drop email, add later text; insert into t values (3, 'z', '33', 'clear')`)

@@ -27,14 +27,13 @@ export const optionChecks: Checks = {
       create table part partition of t default; alter table part replica identity full;
       insert into t values (1, null, '"secret"', 'secret'); alter table t add d text default 'secret'`)
     await pipeline.start({
-      'column.truncate.to.9.chars': 'public.t.a,t.b',
+      'column.truncate.to.9.chars': 'public.t.a',
       'column.mask.with.2.chars': 'public.t.[ab]',
       'column.mask.hash.v2.SHA3-256.with.salt.x': 'public.t.[cd]',
     })
     await pipeline.catchUp()
     await pipeline.sql(`update t set a = 'secret'; update t set id = 2`)
     await pipeline.catchUp()
-    await warning(pipeline, /No column matches the mask for t.b/)
     await pipeline.sql('alter table t rename a to z; delete from t')
     await fails(pipeline.catchUp(), /masked column public.t.a is now public.t.z/)
     deepEqual(pipeline.summary(), ['r 1', 'r 1', 'u 1', 'd 1', 'c 2'])
@@ -42,6 +41,45 @@ export const optionChecks: Checks = {
     doesNotMatch(
       JSON.stringify(all, (_, value) => (typeof value === 'bigint' ? 0 : value)),
       /secret/,
+    )
+  },
+
+  async 'a mask or an exclusion that hides nothing fails the start'(pipeline) {
+    await pipeline.sql(`create schema billing; create table t (id int primary key, email text, card int8);
+      insert into t values (1, 'secret', 1234)`)
+    for (const [key, pattern, advice] of [
+      ['column.mask.with.1.chars', 'public.t.email,t.email', 'Did you mean public.t.email'],
+      ['column.mask.hash.v2.MD5.with.salt.pepper', 'email', 'Did you mean public.t.email'],
+      ['column.exclude.list', 'public.t.emial', 'Did you mean public.t.email'],
+      ['column.blacklist', 't.(email|phone)', 'Did you mean public.t.email'],
+      ['column.truncate.to.1.chars', 'public.t.card', 'neither text nor bytes'],
+      ['table.exclude.list', 't', 'Did you mean public.t'],
+      ['schema.exclude.list', 'biling', 'Did you mean billing'],
+    ] as const) {
+      await fails(pipeline.start({ [key]: pattern }), new RegExp(`hides nothing.*${advice}`))
+    }
+    deepEqual(pipeline.events, [])
+    const later = { 'column.exclude.list': 'public.t.email,public.t.phone' }
+    await fails(pipeline.start(later), /set ottla.unmatched.patterns=public.t.phone$/)
+    await pipeline.start({ ...later, 'ottla.unmatched.patterns': 'public.t.phone' })
+    await pipeline.catchUp()
+    await pipeline.sql(`alter table t add phone text; update t set phone = 'secret'`)
+    await pipeline.catchUp()
+    deepEqual(Object.keys(pipeline.events[1]?.after ?? {}), ['id', 'card'])
+  },
+
+  async 'an excluded column is in no partition, and in no key unless it is asked for'(pipeline) {
+    await pipeline.sql(`create table t (id int primary key, ssn text) partition by list (id);
+      create table part partition of t default; insert into t values (1, 'secret')`)
+    const config = { 'column.exclude.list': 'public.t.ssn,public.t.id' }
+    await fails(pipeline.start(config), /part of the key.* message.key.columns=public.part:id$/)
+    await pipeline.start({ ...config, 'message.key.columns': 'public.(t|part):id' })
+    await pipeline.catchUp()
+    await pipeline.sql(`insert into t values (2, 'secret')`)
+    await pipeline.catchUp()
+    deepEqual(
+      pipeline.events.map(({ after }) => after),
+      [{}, {}, {}],
     )
   },
 

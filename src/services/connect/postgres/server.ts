@@ -88,6 +88,12 @@ export function problemsOfServer(server: Server): Problem[] {
       problems.push({ key: keys[name], message: 'must be an absolute path, or text in PEM' })
     }
   }
+  const { sslMode, rootCertificate } = server
+  const isLax = sslMode === 'prefer' || sslMode === 'allow'
+  if (problems.length === 0 && rootCertificate !== undefined && isLax) {
+    const message = `would not be checked in the mode ${sslMode}: set ${keys.sslMode} to verify-full or verify-ca`
+    problems.push({ key: keys.rootCertificate, message })
+  }
   return problems
 }
 

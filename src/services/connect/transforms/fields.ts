@@ -8,6 +8,7 @@ import type { Transform } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'
 import { followingColumns, withoutColumns } from './columns-header.ts'
 import { fieldReader } from './field-path.ts'
+import { checkingHidden } from './hidden-fields.ts'
 import {
   type Change,
   checkingFields,
@@ -78,8 +79,10 @@ export function replaceField(config: Config, part: Part, warn: Warn): Transform 
       ? undefined
       : (renames.get(name) ?? name)
   const checkFields = checkingFields([...included, ...excluded, ...renames.keys()], warn)
+  const checkHidden = checkingHidden('ReplaceField', [...excluded])
   const [assemble, headersOf] = [makeAssembler(), followingColumns({ rename })]
   return unlessNull(part, (record) => {
+    checkHidden(record[part])
     const members: Member[] = []
     for (const [name, data] of membersOf(record[part], config)) {
       const renamed = rename(name)

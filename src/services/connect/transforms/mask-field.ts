@@ -9,6 +9,7 @@ import type { Transform } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'
 import { castValue, keepsDigits } from './cast.ts'
 import { changingValues } from './changing-values.ts'
+import { checkingHidden } from './hidden-fields.ts'
 import { type Change, type Part, perSchema, TEXT, unlessNull, type Warn } from './structs.ts'
 
 const OF_JSON = {
@@ -27,7 +28,12 @@ export function maskField(config: Config, part: Part, warn: Warn): Transform {
     return { schema, value: maskFor(schema) }
   }
   const changes = new Map(listIn(config['fields']).map((name) => [name, mask]))
-  return unlessNull(part, changingValues(config, part, changes, warn))
+  const checkHidden = checkingHidden('MaskField', [...changes.keys()])
+  const change = changingValues(config, part, changes, warn)
+  return unlessNull(part, (record) => {
+    checkHidden(record[part])
+    return change(record)
+  })
 }
 
 function schemaOf(json: ExactJson): Schema {

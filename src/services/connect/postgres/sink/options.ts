@@ -1,6 +1,7 @@
 /** The config of Debezium's or Confluent's JDBC sink class, in one form for both. */
 import type { Config } from '../../plugins/definition.ts'
 import { listIn } from '../../plugins/values.ts'
+import { type CheckExcluded, checkingExcluded } from './excluded-fields.ts'
 import { type NamePart, partsOf } from './names.ts'
 import { offsetsOf, type TimeZone } from './values/time-zone.ts'
 import type { Warning } from './warnings.ts'
@@ -30,6 +31,7 @@ export interface Options {
   /** The warnings for a skipped `delete` and `truncate`, unless the config asks to skip them. */
   readonly warningsOfSkipped: Readonly<Record<string, Warning>>
   readonly fieldLists: Readonly<Record<'included' | 'excluded', readonly string[]>>
+  readonly checkExcluded: CheckExcluded
   readonly createsTables: boolean
   readonly addsColumns: boolean
   readonly nameFormat: readonly NamePart[]
@@ -101,6 +103,7 @@ export function optionsOf(config: Config): Options {
     truncates: config['truncate.enabled'] === 'true',
     warningsOfSkipped: warningsOfSkipped(config, keyNames),
     fieldLists: { included: [...included], excluded: [...excluded] },
+    checkExcluded: checkingExcluded(excluded),
     createsTables: evolves || config['auto.create'] === 'true',
     addsColumns: evolves || config['auto.evolve'] === 'true',
     nameFormat: partsOf(config[keyNames.nameFormat] ?? `\${topic}`, keyNames.nameFormat),

@@ -118,7 +118,8 @@ export class TargetTable {
   /** Fills the row. Returns a column whose unchanged value the source did not send, if any. */
   #putFields(row: Row, event: Event, key: readonly Column[], topic: string): Column | undefined {
     let unavailable: Column | undefined
-    const { isWritten } = this.#options
+    const { isWritten, checkExcluded } = this.#options
+    checkExcluded(topic, event.fields)
     let isEmpty = key.length === 0
     for (const field of event.fields) {
       if (!isWritten(topic, field.name)) continue

@@ -129,6 +129,7 @@ export class TargetTables {
   /** Returns the fields that get a column. An untyped null gets its initial value's type. */
   #typedFields(topic: string, event: Event): Field[] {
     const { fields, key, notes } = event
+    this.#options.checkExcluded(topic, fields)
     return fields
       .filter(
         ({ name }) =>

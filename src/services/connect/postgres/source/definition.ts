@@ -12,6 +12,7 @@ import {
   OVERRIDES,
   PLACEHOLDER,
   serverOf,
+  UNMATCHED,
 } from './settings.ts'
 
 const required = (name: string, documentation: string): ConfigKey => ({
@@ -80,6 +81,7 @@ const KEYS: readonly ConfigKey[] = [
   }),
   textKey('column.mask.*', null, 'Patterns for each schema.table.column to mask.'),
   textKey('column.truncate.*', null, 'Patterns for each schema.table.column to shorten.'),
+  textKey(UNMATCHED, null, 'The patterns of masks and exclusions that may match nothing.'),
   textKey('replica.identity.autoset.values', null, 'As in public.a:FULL,public.b:INDEX name.'),
   flag('provide.transaction.metadata', false, 'Whether transactions have BEGIN and END events.'),
   textKey('topic.transaction', 'transaction', 'Their topic, after the prefix.'),
@@ -239,6 +241,7 @@ function problemsOfPatterns(config: Config): Problem[] {
       problems.push({ key: exclude, message: `cannot be set together with ${include}` })
     }
   }
+  parse(UNMATCHED, patternsOf)
   parse('message.key.columns', keyRulesOf)
   parse('replica.identity.autoset.values', identityRulesOf)
   for (const name of Object.keys(config)) {

@@ -114,19 +114,20 @@ export function identityRulesOf(rules: string | undefined) {
 /** An include list and an exclude list, of which at most one has patterns. */
 export class NameFilter {
   readonly included: readonly Pattern[]
-  readonly #excluded: readonly Pattern[]
+  readonly excluded: readonly Pattern[]
 
   constructor(included: string | undefined, excluded: string | undefined) {
     this.included = patternsOf(included)
-    this.#excluded = patternsOf(excluded)
+    this.excluded = patternsOf(excluded)
   }
 
-  has(name: string): boolean {
-    return this.rankOf(name) !== -1 && !this.excludes(name)
+  /** Only the first name must be included, and none may be excluded. */
+  has(...names: readonly string[]): boolean {
+    return this.rankOf(names[0]!) !== -1 && !this.excludes(...names)
   }
 
-  excludes(name: string): boolean {
-    return this.#excluded.some((one) => one.matches(name))
+  excludes(...names: readonly string[]): boolean {
+    return this.excluded.some((one) => names.some((name) => one.matches(name)))
   }
 
   /** Returns the index of the first pattern that includes the name, or -1. */

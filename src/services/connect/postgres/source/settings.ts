@@ -3,10 +3,11 @@ import type { Config } from '../../plugins/definition.ts'
 import { listIn } from '../../plugins/values.ts'
 import { hostsOf, type Server, sslModeOf } from '../server.ts'
 import { MASK_KEY, maskOf } from './masks.ts'
-import { identityRulesOf, keyRulesOf, NameFilter } from './patterns.ts'
+import { identityRulesOf, keyRulesOf, NameFilter, patternsOf } from './patterns.ts'
 
 export const OVERRIDES = 'snapshot.select.statement.overrides'
 export const DELETES_STALE = 'ottla.snapshot.delete.stale.rows'
+export const UNMATCHED = 'ottla.unmatched.patterns'
 
 /** The names that keys had in Debezium 1. */
 export const OLDER_NAMES: ReadonlyMap<string, string> = new Map([
@@ -100,6 +101,7 @@ export function settingsOf(config: Config, referredKeys: readonly string[] = [])
       ]),
     ),
     masks: Object.keys(config).flatMap((key) => (MASK_KEY.test(key) ? maskOf(key, text(key)) : [])),
+    unmatched: patternsOf(config[UNMATCHED]).map((pattern) => pattern.text),
     identityRules: identityRulesOf(config['replica.identity.autoset.values']),
     transactionTopic: isOn('provide.transaction.metadata')
       ? `${text('topic.prefix')}.${text('topic.transaction')}`

@@ -41,6 +41,8 @@ export class Table {
   /** The indexes in a `Row` of all columns that events have. */
   readonly usedIndexes: ReadonlySet<number>
   readonly maskedIndexes = new Set<number>()
+  /** The columns that match a pattern to truncate, and have neither text nor bytes. */
+  readonly untruncatedIndexes = new Set<number>()
   readonly header: HeaderWriter
   readonly keySchema: StructSchema | undefined
   readonly #context: TableContext
@@ -57,9 +59,10 @@ export class Table {
     const names = columns.map(({ name }) => name)
     const key = recordKeyOf(settings.keyRules, nameOf(description), names, description.key)
     this.keyIndexes = key.map((name) => names.indexOf(name))
+    for (const index of this.keyIndexes) this.#checkKey(columns[index]!, index)
     this.#keyFields = this.keyIndexes.flatMap((index) => this.#fieldOf(columns[index]!, index))
     this.#fields = columns.flatMap((column, index) =>
-      !column.isExcluded && settings.columns.has(this.#nameOf(index))
+      !column.isExcluded && settings.columns.has(...namesOfColumn(description, column))
         ? this.#fieldOf(column, index)
         : [],
     )
@@ -216,6 +219,19 @@ export class Table {
     ]
   }
 
+  /** Throws if record keys would show an excluded column that `message.key.columns` does not name. */
+  #checkKey(column: Column, index: number): void {
+    const { columns, keyRules } = this.#context.settings
+    const name = this.#nameOf(index)
+    if (!columns.excludes(...namesOfColumn(this.description, column))) return
+    if (keyRules.some(({ pattern }) => pattern.matches(name))) return
+    const table = nameOf(this.description)
+    throw new ConnectError(
+      `The excluded column ${name} is part of the key, which would show it. Choose another key ` +
+        `with message.key.columns. To keep it in keys, set message.key.columns=${table}:${this.description.key.join()}`,
+    )
+  }
+
   #masked(clear: ColumnType, column: Column, index: number): ColumnType {
     const { masks, placeholder } = this.#context.settings
     const mask = maskFor(masks, namesOfColumn(this.description, column))
@@ -235,6 +251,7 @@ export class Table {
       }
       const text = `${subject} is not truncated, as it has neither text nor bytes.`
       this.#context.warn(adviceOf(this.#nameOf(index), text))
+      this.untruncatedIndexes.add(index)
       return clear
     }
     // A key is not masked: it would not tell rows apart, and snapshot offsets would show it.

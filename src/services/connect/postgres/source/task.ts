@@ -49,10 +49,9 @@ export const startPostgresSource: StartSource = async (context, offsets, stored,
     const server = { database: await databaseIdOf(shared), version: plan.state.version }
     const history: TableHistory = new TableHistory(ofTables, progress, shared, server, stored)
     const tables = await listTables(plan.connection, settings)
-    const catalog = new Catalog(plan.connection)
-    await checkMasks(catalog, ofTables, tables)
-    if (plan.willRead) await checkOverrides(catalog, ofTables, tables)
     await history.checkAll(tables, 0)
+    await checkMasks(plan.connection, ofTables, tables, history.goneNames)
+    if (plan.willRead) await checkOverrides(new Catalog(plan.connection), ofTables, tables)
     if (plan.skipsChanges) history.gaps.note('skipped')
     if (plan.replication !== undefined) await history.checkGaps()
     if (plan.hasDiverged) history.gaps.note('diverged')

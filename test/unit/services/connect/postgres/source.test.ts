@@ -43,6 +43,7 @@ describe('the config of the Postgres source', () => {
     ['database.hostname', 'a,b:99999'],
     ['database.user', 'shop\0options\0-c role=admin'],
     ['database.sslrootcert', 'root.crt'],
+    ['database.sslrootcert', '/without/sslmode.crt'],
     ['slot.name', 'a" PHYSICAL'],
     ['publication.name', "a', binary 'true"],
     ['topic.prefix', 'my shop'],

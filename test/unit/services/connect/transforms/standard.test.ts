@@ -102,7 +102,7 @@ describe('the headers of the Postgres source', () => {
 
   it.each<[Config[], string]>([
     [[UNWRAP, RENAME], '{"null":["s"],"initial":{}}'],
-    [[RENAME], GIVEN],
+    [[{ ...RENAME, exclude: 'ts_us' }], GIVEN],
     [[{ type: 'ExtractField$Value', field: 'after' }], GIVEN],
     [[UNWRAP, { type: 'Cast$Value', spec: 'id:string' }], GIVEN.replace('5', '"5"')],
     [[{ type: 'Flatten$Value' }], '{"null":["after.state"],"initial":{"after.id":5}}'],

@@ -129,9 +129,9 @@ function columnOf(
     textLsn: hasText ? (column.textLsn ?? now.lsn) : wasTruncated() ? column.textLsn : null,
     droppedLsn: null,
     mayBeAbsent: column.mayBeAbsent || state.isGenerated || now.hasColumnList,
-    mayBeKey: column.mayBeKey || (isKey && !settings.columns.excludes(names[0]!)),
+    mayBeKey: column.mayBeKey || (isKey && !settings.columns.excludes(...names)),
     // A task of format 11 refuses these two fields, so only the columns that need them have them.
-    ...(!isKey && !settings.columns.has(names[0]!) && { isFiltered: true }),
+    ...(!isKey && !settings.columns.has(...names) && { isFiltered: true }),
     ...(isKey && labelCount > 0 && { labelCount }),
     isRenamed: column.isRenamed || column.name !== name,
     hiddenAs: hiddenNameOf(settings, column, former, names),

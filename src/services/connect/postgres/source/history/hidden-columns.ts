@@ -1,10 +1,10 @@
 /** Keeps a masked, truncated or excluded column hidden when it gets another name. */
 import { ConnectError } from '../../../errors.ts'
-import { nameOf, namesOfColumn } from '../catalog.ts'
+import { namesOfColumn } from '../catalog.ts'
 import { maskFor } from '../masks.ts'
 import type { Settings } from '../settings.ts'
 import type { Table } from '../table.ts'
-import type { KnownColumn } from './known-table.ts'
+import type { KnownColumn, KnownTable } from './known-table.ts'
 
 /** Returns how many characters of a value the masks let through for a column with these names. */
 function shownByMasks({ masks }: Settings, names: readonly string[]): number {
@@ -13,9 +13,9 @@ function shownByMasks({ masks }: Settings, names: readonly string[]): number {
   return mask.kind === 'truncate' ? mask.length : 0
 }
 
-/** Like `shownByMasks`, but the first name, which is the column's own, may also be excluded. */
+/** Like `shownByMasks`, but the column may also be excluded. */
 function shownOf(settings: Settings, names: readonly string[]): number {
-  return settings.columns.excludes(names[0]!) ? 0 : shownByMasks(settings, names)
+  return settings.columns.excludes(...names) ? 0 : shownByMasks(settings, names)
 }
 
 /** Returns the column's `hiddenAs`, given the names that it had and those that it has. */
@@ -34,6 +34,21 @@ export function hiddenNameOf(
   const shown = names.map((name) => shownOf(settings, [name]))
   const least = Math.min(...shown)
   return least < shownOf(settings, present) ? names[shown.indexOf(least)]! : null
+}
+
+/**
+ * Returns the full names of a table's dropped columns. Former names count only if a renamed column
+ * is still hidden, or is kept from being sent: else a pattern for one was meant for its new name.
+ */
+export function goneNamesOf(settings: Settings, table: KnownTable): string[] {
+  const { columns, formerNames } = table
+  const namesOf = (name: string | null) => (name === null ? [] : namesOfColumn(table, { name }))
+  const isHidden = ({ name }: KnownColumn) => shownOf(settings, namesOf(name)) < Infinity
+  return [
+    ...columns.flatMap(({ name, droppedLsn }) => (droppedLsn === null ? [] : namesOf(name))),
+    ...columns.flatMap(({ hiddenAs }) => hiddenAs ?? []),
+    ...(columns.some((it) => it.isRenamed && isHidden(it)) ? formerNames.flatMap(namesOf) : []),
+  ]
 }
 
 /** Returns the message for a column that has lost the name under which it is hidden. */
@@ -56,17 +71,9 @@ export function checkHidden(
   for (const index of table.usedIndexes) {
     const column = description.columns[index]!
     const names = namesOfColumn(description, column)
-    const isPrimary = table.keyIndexes.includes(index) && description.key.includes(column.name)
-    for (const { hiddenAs, mayBeKey } of known[index] ?? []) {
+    for (const { hiddenAs } of known[index] ?? []) {
       if (hiddenAs !== null && shownOf(settings, [hiddenAs]) < shownByMasks(settings, names)) {
         throw new ConnectError(exposureMessage(settings, hiddenAs, names))
-      }
-      if (isPrimary && !mayBeKey && settings.columns.excludes(names[0]!)) {
-        throw new ConnectError(
-          `The excluded column ${names[0]} has become part of the key of ${nameOf(description)}, ` +
-            'which would show it. Take it out of column.exclude.list, or choose another key with ' +
-            'message.key.columns.',
-        )
       }
     }
   }

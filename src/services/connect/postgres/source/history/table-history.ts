@@ -24,7 +24,7 @@ import {
   firstKnownOf,
   keyNumbersOf,
 } from './compare.ts'
-import { checkHidden } from './hidden-columns.ts'
+import { checkHidden, goneNamesOf } from './hidden-columns.ts'
 import {
   type Doubt,
   isKnownTable,
@@ -91,6 +91,11 @@ export class TableHistory {
 
   get hasChanges(): boolean {
     return this.#changes.size > 0
+  }
+
+  /** The full names that hidden columns may have had before they were dropped or renamed. */
+  get goneNames(): string[] {
+    return [...this.#tables.values()].flatMap((table) => goneNamesOf(this.#context.settings, table))
   }
 
   /** Returns the entries that have changed since the last call. */
@@ -243,7 +248,7 @@ export class TableHistory {
       return {
         ...column,
         laterNames: names.flat(),
-        isExcluded: names.some(([own]) => settings.columns.excludes(own!)),
+        isExcluded: settings.columns.excludes(...names.flat()),
         hadText: all.some(({ textLsn }) => textLsn !== null && textLsn <= lsn),
         // A sink would add the column under its new name, and give every row the initial value.
         initialText: all.some(({ isRenamed }) => isRenamed) ? undefined : column.initialText,

@@ -19,7 +19,8 @@ export function warningsOfHistory(stale: StaleRows, table: KnownTable, sentLsn: 
   const key = keyNumbersOf(settings, table, live)
   const fullNameOf = ({ name }: KnownColumn) => `${nameOf(table)}.${name}`
   const isSent = (column: KnownColumn) =>
-    key.includes(column.number) || settings.columns.has(fullNameOf(column))
+    key.includes(column.number) ||
+    settings.columns.has(...namesOfColumn(table, { name: column.name! }))
   const about = (
     kind: NoticeKind,
     columns: readonly KnownColumn[],
