@@ -1,5 +1,5 @@
 import { OWN_PREFIX } from '../../config/own-topics.ts'
-import { NODE, type Principal, printPrincipal } from '../principal.ts'
+import { ANONYMOUS, NODE, type Principal, printPrincipal } from '../principal.ts'
 import {
   type Acl,
   ANY_USER,
@@ -89,6 +89,14 @@ export function guardOf(
   const isLook = operation === Operation.DESCRIBE || operation === Operation.DESCRIBE_CONFIGS
   if (type !== ResourceType.GROUP || isLook) return undefined
   return OWN_GROUP_PREFIXES.find((prefix) => name.startsWith(prefix))
+}
+
+/** Reports whether the operation lets a user act as a node, or get the login of another user. */
+function givesOtherRights(operation: Operation, type: ResourceType): boolean {
+  if (type === ResourceType.USER || type === ResourceType.DELEGATION_TOKEN) return true
+  const { ALTER, ALTER_CONFIGS, CLUSTER_ACTION } = Operation
+  const ofAdmins: readonly Operation[] = [ALTER, ALTER_CONFIGS, CLUSTER_ACTION]
+  return type === ResourceType.CLUSTER && ofAdmins.includes(operation)
 }
 
 /** Permissions of one principal from one host, under one set of ACLs. */
@@ -207,7 +215,10 @@ export class Access {
         }
       }
     }
-    return allowed || (!covered && !isGuarded && allowWithoutAcls)
+    // Nodes without a login are anonymous, and a device is confined by the name of its login.
+    const isDevice = this.asksFor.name !== ANONYMOUS.name && confinement?.appliesTo(this.#principal)
+    const needsAcl = isGuarded || (isDevice === true && givesOtherRights(operation, resourceType))
+    return allowed || (!covered && !needsAcl && allowWithoutAcls)
   }
 
   #isMeant({ principal, host }: Acl): boolean {

@@ -131,6 +131,27 @@ describe('the authorizer', () => {
     }
   })
 
+  it('keeps a user confined in a cluster that allows what has no ACL', () => {
+    const config = BrokerConfig.of({
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': 'true',
+      'ottla.mqtt.device.topics': 'devices/%u/#',
+      'ottla.mqtt.unconfined.users': 'User:backend',
+    })
+    const rightsOf = (name: string) => {
+      const requester = { principal: user(name), remoteAddress: '' }
+      const rights = configuredAuthorizer(config)!.accessOf(requester, new Map())
+      return [
+        rights.may(READ, TOPIC, 'orders'),
+        rights.may(READ, TOPIC, 'mqtt'),
+        rights.mayOnCluster(Operation.ALTER),
+        rights.may(Operation.CREATE_TOKENS, ResourceType.USER, 'User:backend'),
+      ]
+    }
+    expect(rightsOf('pump')).toEqual([true, false, false, false])
+    for (const name of ['backend', 'ANONYMOUS']) expect(rightsOf(name)).not.toContain(false)
+  })
+
   it('does not look at the ACLs of a thousand other users for the same topics', () => {
     let looks = 0
     const others = Array.from({ length: 1_000 }, (_, index) => ({
