@@ -17,7 +17,7 @@ services:
   kafka-1:
     <<: *node
     ports:
-      - '9092:9092'
+      - '127.0.0.1:9092:9092'
     volumes:
       - kafka-1:/var/lib/kafka/data
     environment:
@@ -28,7 +28,7 @@ services:
   kafka-2:
     <<: *node
     ports:
-      - '9093:9093'
+      - '127.0.0.1:9093:9093'
     volumes:
       - kafka-2:/var/lib/kafka/data
     environment:
@@ -39,7 +39,7 @@ services:
   kafka-3:
     <<: *node
     ports:
-      - '9094:9094'
+      - '127.0.0.1:9094:9094'
     volumes:
       - kafka-3:/var/lib/kafka/data
     environment:

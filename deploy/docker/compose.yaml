@@ -4,7 +4,7 @@ services:
     image: ${OTTLA_IMAGE:-ottla:8.0.0}
     stop_grace_period: 30s
     ports:
-      - '9092:9092'
+      - '127.0.0.1:9092:9092'
     environment:
       KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
     volumes:

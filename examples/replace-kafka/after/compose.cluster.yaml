@@ -12,21 +12,21 @@ x-environment: &environment
 services:
   kafka-1:
     <<: *node
-    ports: ['9092:9092']
+    ports: ['127.0.0.1:9092:9092']
     environment:
       <<: *environment
       KAFKA_NODE_ID: 1
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,INTERNAL://kafka-1:19092
   kafka-2:
     <<: *node
-    ports: ['9093:9092']
+    ports: ['127.0.0.1:9093:9092']
     environment:
       <<: *environment
       KAFKA_NODE_ID: 2
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9093,INTERNAL://kafka-2:19092
   kafka-3:
     <<: *node
-    ports: ['9094:9092']
+    ports: ['127.0.0.1:9094:9092']
     environment:
       <<: *environment
       KAFKA_NODE_ID: 3
