@@ -73,7 +73,7 @@ export const SETS = {
       'gateways/pubsub': 'delivery,losses,replay-and-push,resources',
       'gateways/rest-proxy': 'v2',
       http: 'health',
-      launch: 'access-rule,early-clients,probes,services',
+      launch: 'access-rule,own-logins,early-clients,probes,services',
       like: 'own-clients',
       mirror: 'copying,credentials,stopping',
       protocol: 'round-trip',

@@ -1,4 +1,6 @@
+import base64
 import json
+import re
 import subprocess
 import sys
 import urllib.error
@@ -13,11 +15,14 @@ HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 class Ottla:
     def __init__(self, brokers, admin_url):
-        self.brokers, self.admin_url = brokers, admin_url
+        scheme, login, place = re.fullmatch("(.*?://)(?:(.*)@)?(.*)", admin_url).groups("")
+        self.brokers, self.admin_url = brokers, scheme + place
+        self.headers = {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}
 
     def call(self, method, path, **body):
         data = json.dumps(body).encode() if body else None
-        request = urllib.request.Request(f"{self.admin_url}/v1/test{path}", data, method=method)
+        url = f"{self.admin_url}/v1/test{path}"
+        request = urllib.request.Request(url, data, self.headers, method=method)
         try:
             with HTTP.open(request) as response:
                 return json.load(response)

@@ -276,3 +276,8 @@ function jaasOptions(
     throw new ClientSettingsError(`${source} ${verb}${errorText(error)}`)
   }
 }
+
+/** Reports whether the client logs in, by SASL or with a certificate. */
+export function logsIn({ sasl, tls }: ClientSettings): boolean {
+  return sasl !== undefined || tls?.identity !== undefined
+}

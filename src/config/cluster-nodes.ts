@@ -60,6 +60,7 @@ export function clusterSettings(cluster: Membership, node: ClusterNode): Setting
   const { ofClients = 'PLAINTEXT', ofNodes = ofClients } = listeners ?? {}
   const controllerOf = ({ host, controllerPort }: ClusterNode) =>
     hostPort(listeners ? LOOPBACK : host, controllerPort)
+  const protocol = password === undefined ? 'PLAINTEXT' : 'SASL_PLAINTEXT'
   const replicas = String(Math.min(REPLICAS, nodes.length))
   const inSync = String(nodes.length < REPLICAS ? 1 : 2)
   const settings: Record<string, string> = {
@@ -80,10 +81,10 @@ export function clusterSettings(cluster: Membership, node: ClusterNode): Setting
     'transaction.state.log.replication.factor': replicas,
     'transaction.state.log.min.isr': inSync,
     ...(node.rack === undefined ? {} : { 'broker.rack': node.rack }),
-    ...(password !== undefined && {
-      'listener.security.protocol.map': `${ofNodes}:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT`,
-      ...nodeLogins([ofNodes, 'CONTROLLER'], password),
+    ...(listeners && {
+      'listener.security.protocol.map': `${ofNodes}:${protocol},CONTROLLER:${protocol}`,
     }),
+    ...(password !== undefined && nodeLogins([ofNodes, 'CONTROLLER'], password)),
   }
   return Object.entries(settings).map(([key, value]) => ({ key, value, source }))
 }

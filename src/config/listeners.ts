@@ -43,6 +43,12 @@ export function usesSasl(protocol: SecurityProtocol): boolean {
   return protocol === 'SASL_PLAINTEXT' || protocol === 'SASL_SSL'
 }
 
+/** Returns the listener with the same login, in plain text. */
+export function withoutTls(listener: ListenerConfig): ListenerConfig {
+  const securityProtocol = usesSasl(listener.securityProtocol) ? 'SASL_PLAINTEXT' : 'PLAINTEXT'
+  return { ...listener, securityProtocol }
+}
+
 /** The address of a listener for other nodes, and for clients that learn it from them. */
 export interface RegisteredEndpoint extends Endpoint {
   readonly name: string
@@ -82,8 +88,7 @@ type ListenerKey = 'listeners' | 'advertised.listeners' | 'ottla.published.liste
 /**
  * Returns the listeners to open. More lenient than Kafka where only an address is missing: an empty
  * host means all interfaces, order and trailing commas do not matter, unset listeners follow the
- * advertised ones (as in Kafka's container images), controller listeners may be advertised, and
- * unknown names use plain text.
+ * advertised ones (as in Kafka's container images), and controller listeners may be advertised.
  */
 export function listenersOf(config: BrokerConfig): ListenerConfig[] {
   const advertised = advertisedEndpoints(config)
@@ -237,9 +242,7 @@ export function strayListenerKeys(config: BrokerConfig): string[] {
   const names = [
     ...listenersOf(config).map(({ name }) => name),
     ...config.get('controller.listener.names'),
-    ...splitList(config.get('listener.security.protocol.map')).map((pair) =>
-      pair.replace(/(?<!\s)\s*:.*/, ''),
-    ),
+    ...protocolMap(config).keys(),
   ].map((name) => name.toLowerCase())
   return [...config.listenerValues.keys()].filter((written) => {
     const key = keyOfListenerKey(written)
@@ -328,17 +331,28 @@ function requireDistinct(
   }
 }
 
-/**
- * Returns the protocol of a listener. Names that are not in the map use plain text, unless they
- * contain SSL or SASL.
- */
-function securityProtocols(config: BrokerConfig): (name: string) => SecurityProtocol {
-  const key = 'listener.security.protocol.map'
+/** Returns `listener.security.protocol.map`, with the names in upper case. */
+export function protocolMap(config: BrokerConfig): ReadonlyMap<string, string> {
   const protocols = new Map<string, string>()
-  for (const pair of splitList(config.get(key))) {
+  for (const pair of splitList(config.get('listener.security.protocol.map'))) {
     const colon = pair.lastIndexOf(':')
     protocols.set(pair.slice(0, colon).trim().toUpperCase(), pair.slice(colon + 1).trim())
   }
+  return protocols
+}
+
+/** Reports whether the map or the listener's own name says which protocol it has. */
+export function hasChosenProtocol(config: BrokerConfig, name: string): boolean {
+  return protocolMap(config).has(name) || SECURITY_PROTOCOLS.some((each) => each === name)
+}
+
+/**
+ * Returns the protocol of a listener. Names that are not in the map use plain text, unless they
+ * contain SSL or SASL. Only a node without any security starts with such a name.
+ */
+function securityProtocols(config: BrokerConfig): (name: string) => SecurityProtocol {
+  const key = 'listener.security.protocol.map'
+  const protocols = protocolMap(config)
   return (name) => {
     const given = protocols.get(name) ?? (/SSL|SASL/.test(name) ? name : 'PLAINTEXT')
     const protocol = SECURITY_PROTOCOLS.find((each) => each === given.toUpperCase())

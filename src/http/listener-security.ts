@@ -1,8 +1,9 @@
+import { createHash, timingSafeEqual } from 'node:crypto'
 import type { HttpRequest, Listener, Timer, TlsServerSettings } from '../env/env.ts'
 import type { Signed } from '../security/access-keys.ts'
 import type { Operation, ResourceType } from '../security/acls/acl.ts'
-import { ANONYMOUS, type Principal } from '../security/principal.ts'
-import type { HttpClient } from '../security/sasl/http-login.ts'
+import { ANONYMOUS, type Principal, user } from '../security/principal.ts'
+import { credentialsIn, type HttpClient } from '../security/sasl/http-login.ts'
 import { HttpError } from './http-error.ts'
 
 /** Gives another port the address, the TLS settings and the users of a Kafka listener. */
@@ -79,6 +80,18 @@ export const ANYBODY: EndUser = {
 /** Returns the security of a port without TLS, on which everybody may do everything. */
 export function withoutSecurity(host: string): ListenerSecurity {
   return { host, open: (listen) => listen(undefined), logIn: async () => ANYBODY }
+}
+
+/** Basic authentication with these passwords. No ACLs apply to their users. */
+export function loginAmong(passwords: ReadonlyMap<string, string>): ListenerSecurity['logIn'] {
+  const digest = (text: string) => createHash('sha256').update(text).digest()
+  return async ({ authorization }) => {
+    const [given] = credentialsIn(authorization ?? '')
+    if (given === undefined || given.mechanism === 'OAUTHBEARER') return undefined
+    const expected = passwords.get(given.username)
+    const isRight = timingSafeEqual(digest(given.password), digest(expected ?? ''))
+    return isRight && expected ? { ...ANYBODY, principal: user(given.username) } : undefined
+  }
 }
 
 /** Watches the login for as long as the request lasts. `ended` gets the error for the client. */

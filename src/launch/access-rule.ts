@@ -1,34 +1,40 @@
-// The access rule for the ports of services and gateways: each takes its address, TLS, users, ACLs
-// and quotas from one listener, and acts with its caller's rights. A port that is not on loopback
-// needs a login or ACLs.
+// The access rule for the ports of services and gateways, and for the admin port: each takes its
+// address, TLS, users, ACLs and quotas from one listener, and acts with its caller's rights. Beside
+// a login, a port is open only if the configuration says so.
 import { isLoopback } from '../base/loopback.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
+import type { BrokerKey } from '../config/keys.ts'
 import {
   type ListenerConfig,
   type NodeListener,
   nodeListeners,
   usesSasl,
+  withoutTls,
 } from '../config/listeners.ts'
 import { hasRole, servedListeners } from '../config/node-roles.ts'
 import type { Logger } from '../env/env.ts'
 import { principalsIn } from '../security/acls/confinement.ts'
 import { ANONYMOUS, printPrincipal } from '../security/principal.ts'
+import { requireChosenProtocols } from './chosen-protocols.ts'
 import { enabledServices, SERVICES, type Service, serviceNamed } from './table.ts'
 
 type RuledPort = Service['name'] | 'admin'
 export type PortName = RuledPort | 'metrics'
 
-const STRICT = 'ottla.security.strict.enable'
 const SUBJECT_ACLS = 'ottla.schema.registry.acls.enable'
 const METRICS_LISTENER = 'ottla.metrics.listener'
 const ALLOW_ANONYMOUS = 'ottla.gateways.allow.anonymous'
+const DEVICE_TOPICS = 'ottla.mqtt.device.topics'
+const ADD_ACLS = 'set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
+/** In place of a listener's name, this value leaves a port without TLS, login and ACLs. */
+const NO_LISTENER = 'none'
 
 /**
- * The ports that may break the rule for compatibility, with what anybody can then do there. Each
- * starts with a warning, unless `STRICT` is set.
+ * What anybody can do on a port without a login. The gateways for other clouds and for MQTT are
+ * missing: their clients send keys, so they would look protected, and need `ALLOW_ANONYMOUS`.
  */
-const EXCEPTIONS: Partial<Record<PortName, string>> = {
+const RISKS: Partial<Record<PortName, string>> = {
   registry: 'read and change schemas',
   console: 'read all records',
   http: 'read, write and delete all topics',
@@ -48,41 +54,75 @@ export interface OpenPort {
 
 /** Returns the listener whose security the port has, if any. Throws `ConfigError`. */
 export function listenerOf(config: BrokerConfig, port: PortName): ListenerConfig | undefined {
-  const key =
-    port === 'metrics' ? METRICS_LISTENER : port !== 'admin' && serviceNamed(port).listenerKey
-  const name = key && config.get(key)
-  if (!key || !name) {
-    const isExempt = port === 'admin' || (port === 'registry' && !config.get(SUBJECT_ACLS))
-    const hasNone = port === 'metrics' || (isExempt && !config.get(STRICT))
-    return hasNone ? undefined : listenerForUsers(config)
+  const key = listenerKeyOf(port)
+  const name = config.get(key)
+  const isForSerializersOrTests = port === 'registry' || port === 'admin'
+  if (!name) {
+    const usual = port === 'metrics' ? undefined : listenerForUsers(config)
+    return usual && isForSerializersOrTests && skipsTls(config, usual) ? withoutTls(usual) : usual
   }
   const named = servedListeners(config).ofClients.find((each) => each.name === name.toUpperCase())
   if (named !== undefined) return named
+  if (isForSerializersOrTests && name.toLowerCase() === NO_LISTENER) return undefined
   throw new ConfigError(key, name, 'is not a listener for clients', config.sourceOf(key))
 }
 
-/** Returns the services that start although they are open. Throws `ConfigError` for others. */
-export function checkAccessRule(config: BrokerConfig): readonly OpenPort[] {
-  if (!hasRole(config, 'broker')) return []
-  if (config.get(SUBJECT_ACLS) && !hasAcls(config)) {
-    const reason = 'has no effect without authorizer.class.name'
-    throw new ConfigError(SUBJECT_ACLS, 'true', reason, config.sourceOf(SUBJECT_ACLS))
-  }
-  const ports = enabledServices(config).map(({ name }) => name)
-  return [...ports.flatMap((port) => checkPort(config, port)), ...checkConfinement(config, ports)]
+function listenerKeyOf(port: PortName) {
+  if (port === 'metrics') return METRICS_LISTENER
+  return port === 'admin' ? 'ottla.admin.listener' : serviceNamed(port).listenerKey
 }
 
-/** Checks one port. Returns it if it starts although it is open, or throws `ConfigError`. */
+function skipsTls(config: BrokerConfig, { name, host }: ListenerConfig): boolean {
+  const asksCertificates = config.getFor(name, 'ssl.client.auth') !== 'none'
+  return !config.get('ottla.loopback.https.enable') && isLoopback(host) && !asksCertificates
+}
+
+/**
+ * Returns the services that are open to other machines. Throws `ConfigError` for a port that is
+ * open although the configuration does not say so.
+ */
+export function checkAccessRule(config: BrokerConfig): readonly OpenPort[] {
+  requireChosenProtocols(config)
+  if (!hasRole(config, 'broker')) return []
+  const ports = enabledServices(config).map(({ name }) => name)
+  if (config.get(SUBJECT_ACLS)) {
+    if (!hasAcls(config)) refuse(config, SUBJECT_ACLS, `has no effect without ACLs; ${ADD_ACLS}`)
+    if (ports.includes('registry') && listenerOf(config, 'registry') === undefined) {
+      refuse(config, listenerKeyOf('registry'), `would bypass ${SUBJECT_ACLS}; remove one of them`)
+    }
+  }
+  if (config.get(DEVICE_TOPICS).length > 0 && ports.includes('mqtt') && !hasAcls(config)) {
+    const reason = `confines devices only on the MQTT port, and their login works on others too; ${ADD_ACLS}`
+    refuse(config, DEVICE_TOPICS, reason)
+  }
+  return ports.flatMap((port) => checkPort(config, port))
+}
+
+/** Checks one port. Returns it if it is open to other machines, or throws `ConfigError`. */
 export function checkPort(config: BrokerConfig, port: RuledPort): OpenPort[] {
   const listener = listenerOf(config, port)
-  if (listener !== undefined && isSecured(config, listener)) return []
-  const usual = listenerForUsers(config)
-  if (listener === undefined && usual !== undefined && isSecured(config, usual)) {
-    const byKey = port === 'admin' ? '' : `${serviceNamed(port).listenerKey}=${usual.name}, or `
-    return [{ port, risk: EXCEPTIONS[port] ?? '', advice: `set ${byKey}${STRICT}=true` }]
-  }
+  if (listener !== undefined && hasLogin(config, listener)) return []
   if (isLoopback(listener?.host ?? firstHost(config))) return []
-  return [openToOthers(config, port, 'add users')]
+  const key = listenerKeyOf(port)
+  const secured = servedListeners(config).ofClients.find(
+    (each) => each.lender === undefined && hasLogin(config, each) && !isLoopback(each.host),
+  )
+  if (listener !== undefined && secured !== undefined && !config.get(key)) {
+    const reason = `is not set, so the ${port} port would ask for no login, although the listener ${secured.name} does. Set ${key}=${secured.name}, or ${key}=${listener.name} to leave it open`
+    refuse(config, key, reason)
+  }
+  if (listener !== undefined && hasAcls(config)) return []
+  const risk = RISKS[port]
+  if (port !== 'admin' && risk === undefined && !config.get(ALLOW_ANONYMOUS)) {
+    const reason = `would open ${port} to other machines without a login; add users, or set ${ALLOW_ANONYMOUS}=true (OTTLA_GATEWAYS_ALLOW_ANONYMOUS=true)`
+    refuse(config, serviceNamed(port).portKey, reason)
+  }
+  const advice = secured === undefined ? 'add users' : `set ${key}=${secured.name}`
+  return [{ port, risk: risk ?? 'read and write all topics', advice }]
+}
+
+function refuse(config: BrokerConfig, key: BrokerKey, reason: string): never {
+  throw new ConfigError(key, String(config.get(key) ?? ''), reason, config.sourceOf(key))
 }
 
 /**
@@ -111,9 +151,9 @@ export function openBesideSecured(config: BrokerConfig): OpenPort[] {
   const services = ofClients.length === 0 ? [] : enabledServices(config)
   for (const { name, listenerKey } of services) {
     const listener = listenerOf(config, name)
-    if (listener === undefined || hasLogin(config, listener) || checkPort(config, name).length > 0)
-      continue
-    open.push({ port: name, risk, advice: `give ${listenerKey} a listener with authentication` })
+    if ((listener && hasLogin(config, listener)) || checkPort(config, name).length > 0) continue
+    const advice = `give ${listenerKey} a listener with authentication`
+    open.push({ port: name, risk: listener ? risk : (RISKS[name] ?? risk), advice })
   }
   const ofMetrics =
     config.get('ottla.metrics.port') === null ? secured : listenerOf(config, 'metrics')
@@ -126,14 +166,14 @@ export function openBesideSecured(config: BrokerConfig): OpenPort[] {
   return open
 }
 
-/** Like `checkPort`, for a service without a broker, which has its own address and login. */
-export function checkAccessRuleAlone(
-  config: BrokerConfig,
+/** Returns the port of a service without a broker, if other machines need no login there. */
+export function openPortAlone(
   port: RuledPort,
   { host, hasLogin }: { readonly host: string; readonly hasLogin: boolean },
 ): readonly OpenPort[] {
   if (hasLogin || isLoopback(host)) return []
-  return [openToOthers(config, port, 'listen on loopback, behind a proxy that asks for a login')]
+  const advice = 'give it users, or let only those you trust reach it'
+  return [{ port, risk: RISKS[port] ?? 'use the cluster', advice }]
 }
 
 export function warnOfOpenPorts(open: readonly OpenPort[], logger: Logger): void {
@@ -176,29 +216,8 @@ export function listenerForUsers(config: BrokerConfig): ListenerConfig | undefin
   return listeners.find(({ internal }) => !internal) ?? listeners[0]
 }
 
-function openToOthers(config: BrokerConfig, port: RuledPort, advice: string): OpenPort {
-  const risk = EXCEPTIONS[port]
-  if (config.get(ALLOW_ANONYMOUS) || (risk !== undefined && !config.get(STRICT))) {
-    return { port, risk: risk ?? 'read and write all topics', advice }
-  }
-  const key = port === 'admin' ? STRICT : serviceNamed(port).portKey
-  const reason = `would open ${port} to other machines without a login; ${advice}, or set ${ALLOW_ANONYMOUS}=true (OTTLA_GATEWAYS_ALLOW_ANONYMOUS=true)`
-  throw new ConfigError(key, String(config.get(key)), reason, config.sourceOf(key))
-}
-
-/** Reports MQTT confinement without ACLs, which a device escapes by using another port. */
-function checkConfinement(config: BrokerConfig, ports: readonly PortName[]): OpenPort[] {
-  const key = 'ottla.mqtt.device.topics'
-  if (config.get(key).length === 0 || !ports.includes('mqtt') || hasAcls(config)) return []
-  const advice = 'set authorizer.class.name'
-  if (!config.get(STRICT)) {
-    return [{ port: 'mqtt', risk: `leave ${key} by using the same login on another port`, advice }]
-  }
-  const reason = `confines devices only on the MQTT port; ${advice}`
-  throw new ConfigError(key, config.get(key).join(), reason, config.sourceOf(key))
-}
-
-function isSecured(config: BrokerConfig, listener: ListenerConfig): boolean {
+/** Reports whether the listener has a login or ACLs. */
+export function isGuarded(config: BrokerConfig, listener: ListenerConfig): boolean {
   return hasAcls(config) || hasLogin(config, listener)
 }
 

@@ -1,9 +1,17 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { usesSasl, usesTls } from '../config/listeners.ts'
-import { usersOf } from '../config/users.ts'
+import { type UserPassword, usersOf } from '../config/users.ts'
+import { readConfigFile } from '../env/node/disk/config-file.ts'
+import { jaasPasswords } from '../security/sasl/configured-jaas.ts'
 import { listenerOf } from './access-rule.ts'
 import type { ServiceUrls } from './table.ts'
-import { addressVariables, type ClientFacts, connectionString } from './variables.ts'
+import {
+  addressVariables,
+  type ClientFacts,
+  connectionString,
+  mightiestOf,
+  REGISTRY_GUARDS,
+} from './variables.ts'
 
 /** Stands for a user whose password is not known, or must not be shown. */
 const ANY_USER = { username: 'USER', password: 'PASSWORD' }
@@ -14,13 +22,30 @@ const ANY_USER = { username: 'USER', password: 'PASSWORD' }
  */
 export function clientFacts(config: BrokerConfig): ClientFacts {
   const project = config.get('ottla.pubsub.default.project')
+  const registryUser = registryUserOf(config)
   const hasEventHubs = config.get('ottla.eventhubs.port') !== null
   const listener = listenerOf(config, hasEventHubs ? 'eventhubs' : 'kinesis')
   if (listener === undefined) return { project }
   const hasTls = usesTls(listener.securityProtocol)
-  if (!usesSasl(listener.securityProtocol)) return { project, hasTls }
+  if (!usesSasl(listener.securityProtocol)) return { project, registryUser, hasTls }
   const [first] = usersOf(config.getFor(listener.name, 'ottla.sasl.users'))
-  return { project, hasTls, user: first ? { username: first[0], password: first[1] } : ANY_USER }
+  const user = first ? { username: first[0], password: first[1] } : ANY_USER
+  return { project, registryUser, hasTls, user }
+}
+
+/** Returns no login for a test that protects the registry itself, since it brings its own. */
+function registryUserOf(config: BrokerConfig): UserPassword | undefined {
+  if (config.get('ottla.schema.registry.port') === null) return undefined
+  if (REGISTRY_GUARDS.some((key) => config.get(key))) return undefined
+  const listener = listenerOf(config, 'registry')
+  if (listener === undefined || !usesSasl(listener.securityProtocol)) return undefined
+  const { name } = listener
+  const hasPlain = config.getFor(name, 'sasl.enabled.mechanisms').includes('PLAIN')
+  const users = [
+    ...usersOf(config.getFor(name, 'ottla.sasl.users')),
+    ...(hasPlain ? jaasPasswords({ config, listener: name, readFile: readConfigFile }) : []),
+  ].map(([username, password]) => ({ username, password }))
+  return mightiestOf(users, config.get('super.users'))
 }
 
 /** Returns the variables with addresses, for a log: without any user's password. */

@@ -3,10 +3,8 @@ import { hostPort } from '../base/host-port.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import { CONTROLLER_PORT_DISTANCE } from '../config/cluster-nodes.ts'
 import type { Setting } from '../config/config-error.ts'
-import { listenersOf, printEndpoint, usesTls } from '../config/listeners.ts'
-import { hasRole, servedListeners } from '../config/node-roles.ts'
-import { splitList } from '../config/value.ts'
-import { hasLogin } from './access-rule.ts'
+import { listenersOf, printEndpoint } from '../config/listeners.ts'
+import { hasRole } from '../config/node-roles.ts'
 import { type ClusterSpec, StartRefused } from './cluster-spec.ts'
 import { LOOPBACK, singleConfig } from './node-settings.ts'
 import type { StoredSettings } from './stored-settings.ts'
@@ -18,7 +16,6 @@ const JOINABLE = 'ottla.joinable.enable'
 const AUTO_JOIN = 'controller.quorum.auto.join.enable'
 const SERVERS = 'controller.quorum.bootstrap.servers'
 const NAMES = 'controller.listener.names'
-const PROTOCOLS = 'listener.security.protocol.map'
 const CONTROLLER = 'CONTROLLER'
 const CLIENT_PORT = 9092
 const LAST_PORT = 65_535 - CONTROLLER_PORT_DISTANCE
@@ -71,9 +68,7 @@ export function memberConfig(
   })
   const config = singleConfig(spec, [...defaults, ...kept, ...found])
   const listeners = settingsOf('--joinable', addedListener(config))
-  const complete = new BrokerConfig(config.settings, config.notices.unknown, listeners)
-  if (isJoinable) requireChosenProtocol(spec, complete)
-  return complete
+  return new BrokerConfig(config.settings, config.notices.unknown, listeners)
 }
 
 /** Returns the keys that give a controller its listener, next to that for other brokers. */
@@ -103,32 +98,6 @@ function controllerPortOf(port: number): number {
   if (isFixed(port)) return port + CONTROLLER_PORT_DISTANCE
   throw new StartRefused(
     `this node needs a fixed --port up to ${LAST_PORT}, because the other nodes look for its controller ${CONTROLLER_PORT_DISTANCE} above`,
-  )
-}
-
-/** Returns the controller listener and a listener for clients, if the first is less secure. */
-export function weakerController(config: BrokerConfig) {
-  const { ofController, ofClients } = servedListeners(config)
-  const [controller] = ofController
-  if (controller === undefined) return undefined
-  const secured = ofClients.find(
-    (each) =>
-      each.lender === undefined &&
-      ((hasLogin(config, each) && !hasLogin(config, controller)) ||
-        (usesTls(each.securityProtocol) && !usesTls(controller.securityProtocol))),
-  )
-  return secured && { controller, secured }
-}
-
-/** Throws if a default, and not the user, leaves the controller listener of a secured node open. */
-function requireChosenProtocol({ settings }: ClusterSpec, config: BrokerConfig): void {
-  const weaker = weakerController(config)
-  if (weaker === undefined) return
-  const { controller, secured } = weaker
-  const chosen = splitList(settings.findLast(({ key }) => key === PROTOCOLS)?.value ?? '')
-  if (chosen.some((pair) => pair.toUpperCase().startsWith(`${controller.name}:`))) return
-  throw new StartRefused(
-    `clients need ${secured.securityProtocol}, but anybody could pose as a node on the controller's port ${controller.port}. Add ${controller.name}:${secured.securityProtocol} to ${PROTOCOLS} on all nodes; see docs/operating/cluster.md`,
   )
 }
 

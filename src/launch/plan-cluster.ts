@@ -196,11 +196,12 @@ async function placeNodes(planning: Planning, count: number): Promise<PlacedNode
   }))
 }
 
-/** Reports whether ACLs would keep out nodes that do not log in to each other. */
-function mustLogIn({ init, defaults, settings }: ClusterSpec, count: number): boolean {
+/** Reports whether nodes log in to each other: if clients do, or if ACLs would keep them out. */
+function mustLogIn({ hasUsers, init, defaults, settings }: ClusterSpec, count: number): boolean {
   const config = new BrokerConfig(defaults, settings)
   // A user who chooses the protocols also gives the nodes their login.
   if (config.isSet('listener.security.protocol.map')) return false
+  if (hasUsers || (init?.users.length ?? 0) > 0) return true
   if (config.get('super.users').includes('User:ANONYMOUS')) return false
   const isStrict = count > 1 && !config.get('allow.everyone.if.no.acl.found')
   return init?.hasAcls === true || (isStrict && config.get('authorizer.class.name') !== '')

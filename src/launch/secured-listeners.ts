@@ -2,13 +2,22 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { NODE_USER } from '../config/cluster-nodes.ts'
 import type { Setting } from '../config/config-error.ts'
-import { type ListenerConfig, listenersOf, nodeListeners, usesSasl } from '../config/listeners.ts'
+import {
+  hasChosenProtocol,
+  type ListenerConfig,
+  listenersOf,
+  nodeListeners,
+  type SecurityProtocol,
+  usesSasl,
+  usesTls,
+} from '../config/listeners.ts'
 import { isAlone } from '../config/node-roles.ts'
 import { userSettings, usersOf } from '../config/users.ts'
 import { type ClusterSpec, type InitAccess, isSingle, StartRefused } from './cluster-spec.ts'
 
 const AUTHORIZER = 'authorizer.class.name'
 const PROTOCOLS = 'listener.security.protocol.map'
+const HTTPS = 'ottla.loopback.https.enable'
 const USERS = 'ottla.sasl.users'
 
 /** A step returns further settings for the configuration that the steps before it have left. */
@@ -27,6 +36,7 @@ export function securedBy(spec: ClusterSpec): Step[] {
   }
   if (certificate !== undefined) {
     const source = entry.isLibrary ? entry.name : '--tls'
+    steps.push((config) => (config.isSet(HTTPS) ? [] : [{ key: HTTPS, value: 'false', source }]))
     steps.push((config) =>
       entry.isLibrary && config.isSet('ssl.keystore.key')
         ? []
@@ -61,11 +71,12 @@ function withUsers(config: BrokerConfig, init: InitAccess, place: string): Setti
   return settings.filter(({ key }) => key === USERS || !keepsMechanisms)
 }
 
-/** Enables SASL, except on internal listeners, since other nodes are not among the users. */
+/** Enables SASL, except on listeners for other nodes, which are not among the users. */
 function authenticated(config: BrokerConfig, source: string): Setting[] {
-  return withProtocols(config, source, ({ securityProtocol: protocol, internal }) =>
-    internal || usesSasl(protocol) ? protocol : `SASL_${protocol}`,
-  )
+  return withProtocols(config, source, ({ securityProtocol: protocol, internal }) => {
+    if (internal) return protocol
+    return usesTls(protocol) ? 'SASL_SSL' : 'SASL_PLAINTEXT'
+  })
 }
 
 function encrypted(config: BrokerConfig, includesNodes: boolean): Setting[] {
@@ -78,7 +89,7 @@ function encrypted(config: BrokerConfig, includesNodes: boolean): Setting[] {
 function withProtocols(
   config: BrokerConfig,
   source: string,
-  protocolOf: (listener: Pick<ListenerConfig, 'securityProtocol' | 'internal'>) => string,
+  protocolOf: (listener: Pick<ListenerConfig, 'securityProtocol' | 'internal'>) => SecurityProtocol,
 ): Setting[] {
   // A broker has no listener for controllers, but needs the protocol of theirs.
   const { ofControllers } = nodeListeners(config)
@@ -86,8 +97,12 @@ function withProtocols(
     ...listenersOf(config),
     ...(ofControllers ? [{ ...ofControllers, internal: true }] : []),
   ]
-  const pairs = new Set(all.map((listener) => `${listener.name}:${protocolOf(listener)}`))
-  return [{ key: PROTOCOLS, value: [...pairs].join(','), source }]
+  const hasSasl = all.some((it) => usesSasl(protocolOf(it)))
+  // A listener that only a default leaves without a login stays out of the map, and is refused.
+  const pairs = all
+    .filter((it) => !hasSasl || usesSasl(protocolOf(it)) || hasChosenProtocol(config, it.name))
+    .map((listener) => `${listener.name}:${protocolOf(listener)}`)
+  return [{ key: PROTOCOLS, value: [...new Set(pairs)].join(','), source }]
 }
 
 function withAuthorizer(config: BrokerConfig): Setting[] {

@@ -1,4 +1,3 @@
-import { createHash, timingSafeEqual } from 'node:crypto'
 import type { ClientSettings } from '../client/client-settings.ts'
 import { type Dial, dialWith } from '../client/dial.ts'
 import type { KafkaClientOptions } from '../client/kafka-client.ts'
@@ -12,13 +11,12 @@ import { nodeHttp } from '../env/node/http/http.ts'
 import { NodeNetwork } from '../env/node/net/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
-import { ANYBODY, type ListenerSecurity, withoutSecurity } from '../http/listener-security.ts'
+import { ANYBODY, loginAmong, withoutSecurity } from '../http/listener-security.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
-import { SOFTWARE_OF_SERVICES, user } from '../security/principal.ts'
-import { credentialsIn } from '../security/sasl/http-login.ts'
+import { SOFTWARE_OF_SERVICES } from '../security/principal.ts'
 import { clusterReadiness } from '../services/cluster-readiness.ts'
 import type { ServiceContext } from '../services/service.ts'
-import { checkAccessRuleAlone, warnOfOpenPorts } from './access-rule.ts'
+import { openPortAlone, warnOfOpenPorts } from './access-rule.ts'
 import { observedHttp } from './observed-http.ts'
 import type { Service } from './table.ts'
 
@@ -33,6 +31,8 @@ export interface Standalone {
   readonly hasTls?: boolean
   /** Passwords by name. With them, the port asks for a login. */
   readonly users?: ReadonlyMap<string, string> | undefined
+  /** Whether the service itself has callers from other machines log in to the cluster. */
+  readonly hasClusterLogins?: boolean
   /** The settings for the cluster. Whoever may use the port has the rights of their login. */
   readonly client: ClientSettings
   /** Further keys, such as `ottla.http.allowed.origins`. */
@@ -69,8 +69,9 @@ export function standaloneContext(
   }
   const config = new BrokerConfig(settings, [{ key: portKey, value: String(port), source: 'port' }])
   const hasCertificates = hasTls && config.get('ssl.client.auth') === 'required'
-  const hasLogin = options.users !== undefined || hasCertificates
-  warnOfOpenPorts(checkAccessRuleAlone(config, name, { host, hasLogin }), env.logger)
+  const hasLogin =
+    options.users !== undefined || hasCertificates || options.hasClusterLogins === true
+  warnOfOpenPorts(openPortAlone(name, { host, hasLogin }), env.logger)
   const tls = hasTls ? new ListenerTls(config, readConfigFile, 'https') : undefined
   const dial: Dial = async (node) => {
     return { softwareName: SOFTWARE_OF_SERVICES, ...(await dialWith(env, client)(node)) }
@@ -87,17 +88,5 @@ export function standaloneContext(
     },
     userOf: () => ANYBODY,
     clients,
-  }
-}
-
-/** Basic authentication for a port without a broker, and so without ACLs. */
-function loginAmong(passwords: ReadonlyMap<string, string>): ListenerSecurity['logIn'] {
-  const digest = (text: string) => createHash('sha256').update(text).digest()
-  return async ({ authorization }) => {
-    const [given] = credentialsIn(authorization ?? '')
-    if (given === undefined || given.mechanism === 'OAUTHBEARER') return undefined
-    const expected = passwords.get(given.username)
-    const isRight = timingSafeEqual(digest(given.password), digest(expected ?? ''))
-    return isRight && expected ? { ...ANYBODY, principal: user(given.username) } : undefined
   }
 }

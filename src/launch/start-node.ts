@@ -16,7 +16,6 @@ import { listenerOf, openBesideSecured, warnOfOpenPorts } from './access-rule.ts
 import { boundSettings } from './bound-settings.ts'
 import type { ClientHold } from './client-hold.ts'
 import { createDeclaredTopics, type Declaring } from './declared-topics.ts'
-import { weakerController } from './joining.ts'
 import { watchLimits } from './limit-reports.ts'
 import { configOnMachine, limitMemory } from './memory-limit.ts'
 import type { MetricsPort } from './metrics-port.ts'
@@ -162,18 +161,12 @@ function watchLimitsOf({ machineClock, env }: NodeHost, broker: () => Broker | u
 
 async function startBroker(
   { dataDirs, isMember }: NodePlan,
-  { broker: ofHost, readiness, machineClock, warn, onBudgets }: NodeHost,
+  { broker: ofHost, readiness, machineClock, onBudgets }: NodeHost,
   options: Pick<BrokerOptions, 'env' | 'config' | 'apis'>,
 ): Promise<Broker> {
   const { env, config } = options
   limitMemory(env.disk, config)
   onBudgets?.(config.memory)
-  const weaker = isMember && weakerController(config)
-  if (weaker) {
-    const text = `the controller's port ${weaker.controller.port} is less secure than the listener ${weaker.secured.name}: keep clients away from it`
-    env.logger.warn({}, text)
-    warn(text)
-  }
   warnOfOpenPorts(openBesideSecured(config), env.logger)
   const progress = new StartProgress(machineClock, env.logger)
   const broker = await Broker.start({

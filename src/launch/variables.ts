@@ -1,5 +1,6 @@
 import { EMULATOR_LOGIN } from '../config/event-hubs.ts'
 import type { UserPassword } from '../config/users.ts'
+import { principalsIn } from '../security/acls/confinement.ts'
 import { type ServiceUrls, urlsBy } from './table.ts'
 
 type Variables = Readonly<Record<string, string | undefined>>
@@ -8,11 +9,19 @@ type Variables = Readonly<Record<string, string | undefined>>
 export interface ClientFacts {
   /** The login to use, or undefined if the gateways have no users. */
   readonly user?: UserPassword | undefined
+  /** The login for the URL of the Schema Registry, if it asks for a password that is known. */
+  readonly registryUser?: UserPassword | undefined
   /** Whether the Event Hubs gateway has TLS. */
   readonly hasTls?: boolean | undefined
   /** The default project of the Pub/Sub gateway. */
   readonly project: string
 }
+
+/** With one of these keys, the URL of the registry has no login. */
+export const REGISTRY_GUARDS = [
+  'ottla.schema.registry.listener',
+  'ottla.schema.registry.acls.enable',
+] as const
 
 /** If one of these variables is set, the AWS SDKs find credentials without a metadata address. */
 const AWS_LOGINS = [
@@ -37,14 +46,17 @@ export function addressVariables(urls: ServiceUrls): Record<string, string> {
 export function brokerVariables(
   bootstrapServers: string,
   urls: ServiceUrls,
-  { user, project, hasTls }: ClientFacts,
+  { user, registryUser, project, hasTls }: ClientFacts,
   inherited: Variables,
 ): Record<string, string> {
   const variables: Record<string, string> = {
     KAFKA_BROKERS: bootstrapServers,
     BOOTSTRAP_SERVERS: bootstrapServers,
     KAFKA_BOOTSTRAP_SERVERS: bootstrapServers,
-    ...addressVariables(urls),
+    ...addressVariables({
+      ...urls,
+      registry: urls.registry && withLogin(urls.registry, registryUser),
+    }),
   }
   // Ottla's own commands would prefer an inherited OTTLA_BROKERS to KAFKA_BROKERS.
   if (inherited['OTTLA_BROKERS'] !== undefined) variables['OTTLA_BROKERS'] = bootstrapServers
@@ -74,6 +86,22 @@ export function connectionString(
 ): string {
   const key = `SharedAccessKeyName=${user.username};SharedAccessKey=${user.password}`
   return `Endpoint=${url}/;${key};${hasTls ? '' : 'UseDevelopmentEmulator=true;'}`
+}
+
+/** Returns the URL with `USER:PASSWORD@`, from which most HTTP clients take their login. */
+export function withLogin(url: string, user: UserPassword | undefined): string {
+  if (user === undefined) return url
+  const login = [user.username, user.password].map(encodeURIComponent).join(':')
+  return url.replace('://', `://${login}@`)
+}
+
+/** Returns the first super user, whom no ACL keeps out, or else the first user. */
+export function mightiestOf(
+  users: readonly UserPassword[],
+  superUsers: string,
+): UserPassword | undefined {
+  const principals = new Set(principalsIn(superUsers))
+  return users.find(({ username }) => principals.has(`User:${username}`)) ?? users[0]
 }
 
 /** Returns the `host:port` of a URL. */

@@ -56,7 +56,6 @@ export async function startSecuredNode(deviceTopics: readonly string[]): Promise
     'ottla.sasl.users': CONFIGURED.map((user) => `${user}:${passwordOf(user)}`).join(),
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:admin',
-    'ottla.security.strict.enable': true,
     'delegation.token.secret.key': 'key',
     'connection.failed.authentication.delay.ms': 0,
     'group.initial.rebalance.delay.ms': 0,

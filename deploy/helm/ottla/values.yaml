@@ -36,7 +36,7 @@ tls:
   combinedKey: ''
 
 sasl:
-  # A secret turns on SASL, for clients and between nodes, and ottla.security.strict.enable.
+  # A secret turns on SASL, for clients and between nodes.
   # Its entries:
   #   users          NAME:PASSWORD,NAME:PASSWORD
   #   node-password  with which the nodes log in to each other; without comma, " and \

@@ -37,7 +37,7 @@ export async function findCluster(
     const { settingsToJoin } = await import('../local-cluster/join.ts')
     const options = { ...node, hasTakenOver: joined !== undefined, addresses: flags.join }
     const found = planned(await settingsToJoin(options))
-    requireSafe(config, new BrokerConfig(found), flags.adminPort !== undefined)
+    checkAccessRule(new BrokerConfig(found))
     return found
   }
   if (isAlone(config)) {
@@ -68,15 +68,6 @@ function requireOwnId(config: BrokerConfig, { disk }: Env, dataDirs: readonly st
   const id = dataDirs.map((path) => readMetaProperties(disk, path)).find(Boolean)?.nodeId
   if (id === config.get('node.id')) return
   throw new UsageError(`${dataDirs.join(', ')} ${ONE_OF_SEVERAL}`)
-}
-
-function requireSafe(given: BrokerConfig, found: BrokerConfig, hasAdminPort: boolean): void {
-  checkAccessRule(found)
-  const strict = 'ottla.security.strict.enable'
-  if (!hasAdminPort || !found.get(strict) || given.get(strict)) return
-  throw new UsageError(
-    `the admin port opens before the cluster's settings are known, so add --set ${strict}=true`,
-  )
 }
 
 async function addressesOf(host: string): Promise<string[]> {

@@ -73,6 +73,7 @@ async function startPlanned(
       warn,
       configuration: each,
       adminPort: each === planned ? flags.adminPort : undefined,
+      hasProgram: true,
       firstClient,
       firstClientOfAdded,
       isControlled: isControlled(flags),

@@ -48,7 +48,7 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   const facts = clientFacts(first.here.view.running[0]!.config)
   const given: Variables = {
     // An inherited address would let the tests reset another broker.
-    OTTLA_ADMIN_URL: first.adminUrl,
+    OTTLA_ADMIN_URL: first.adminUrlForRun,
     ...(isControlled(flags) && { [CONTROL_VARIABLE]: await controlOf(first) }),
     ...brokerVariables(servers, serviceUrls, facts, variables),
     ...Object.fromEntries(flags.addressNames.map((name) => [name, servers])),

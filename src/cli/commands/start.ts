@@ -39,6 +39,8 @@ export interface CommandHost {
   /** What a single node needs to look for its cluster. */
   readonly configuration?: Configuration
   readonly adminPort?: number | undefined
+  /** Whether the admin port is for a program that this command starts. */
+  readonly hasProgram?: boolean
   readonly earlyPorts?: EarlyPorts | undefined
   readonly firstClient?: FirstClient
   /** The same for the brokers that the admin port adds. */
@@ -186,11 +188,16 @@ export class CommandNodes {
   }
 
   async #openAdminPort(): Promise<void> {
-    const { adminPort, logOf } = this.#host
+    const { adminPort, hasProgram, logOf } = this.#host
     if (adminPort === undefined || this.instruments === undefined) return
     const { AdminPort } = await import('../../embed/admin/admin-port.ts')
-    this.#admin = new AdminPort(adminPort, this.#config, this.instruments)
+    this.#admin = new AdminPort(adminPort, this.#config, this.instruments, hasProgram)
     this.adminUrl = await this.#admin.open(logOf(this.nodes[0]!.id).logger, this.here)
+  }
+
+  /** The URL of the admin port with the program's login. */
+  get adminUrlForRun(): string | undefined {
+    return this.#admin?.urlForRun
   }
 
   /** Resolves to whether anybody has used a port of the services. */

@@ -70,7 +70,6 @@ const RULES: Partial<Record<BrokerKey, Rule>> = {
   'sasl.oauthbearer.expected.issuer': { isWorse: isOther },
   'sasl.oauthbearer.expected.audience': { isWorse: isOther },
   'ottla.sasl.oauthbearer.unsecured': { isWorse: becomes('true') },
-  'ottla.security.strict.enable': { isWorse: becomes('false') },
   'ottla.audit.log.enable': { isWorse: becomes('false') },
   [DEVICES]: { isWorse: isOther },
   'ottla.mqtt.topic': { isWorse: isOther, needs: DEVICES },

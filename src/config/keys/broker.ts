@@ -106,7 +106,7 @@ export const brokerOnlyKeys = {
     type: 'string',
     scope: 'node',
     default: null,
-    doc: 'Name of the listener whose address, TLS settings, users and ACLs the Schema Registry shares: HTTPS if the listener has TLS, basic authentication if it has SASL. With an authorizer, clients need READ on the topic _schemas, and WRITE to change schemas or settings. Unset: plain HTTP, and everybody may change schemas.',
+    doc: 'Name of the listener whose address, TLS settings, users and ACLs the Schema Registry shares: HTTPS if the listener has TLS, basic authentication if it has SASL. With an authorizer, clients need READ on the topic _schemas, and WRITE to change schemas or settings. With none, it has plain HTTP, and whoever reaches it may change schemas. Unset: the first listener that is not reserved for other brokers.',
   },
   'ottla.schema.registry.properties': {
     type: 'string',

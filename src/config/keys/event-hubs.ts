@@ -27,6 +27,6 @@ export const eventHubsKeys = {
     type: 'boolean',
     scope: 'node',
     default: false,
-    doc: 'Whether Kinesis, Pub/Sub, MQTT and Event Hubs, and with ottla.security.strict.enable all services, may be served beyond loopback with a listener that has no users, client certificates or ACLs. Whoever reaches their ports can then read and change all topics.',
+    doc: 'Whether Kinesis, Pub/Sub, MQTT and Event Hubs may be served beyond loopback with a listener that has no users, client certificates or ACLs. Whoever reaches their ports can then read and change all topics.',
   },
 } as const satisfies BrokerKeyRows

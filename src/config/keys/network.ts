@@ -31,7 +31,7 @@ export const networkKeys = {
     type: 'string',
     scope: 'node',
     default: 'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT',
-    doc: 'The security protocol of each listener, as NAME:PROTOCOL pairs. A listener that is missing here, and is not named after a protocol, uses PLAINTEXT.',
+    doc: 'The security protocol of each listener, as NAME:PROTOCOL pairs. A listener that is named after its protocol needs no pair. Another one that is missing uses PLAINTEXT, but only if the node has neither TLS nor SASL.',
   },
   'inter.broker.listener.name': {
     type: 'string',

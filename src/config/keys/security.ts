@@ -40,11 +40,17 @@ export const securityKeys = {
     max: 1_000_000,
     doc: 'Maximum number of ACLs.',
   },
-  'ottla.security.strict.enable': {
+  'ottla.admin.listener': {
+    type: 'string',
+    scope: 'node',
+    default: null,
+    doc: 'The listener whose address, TLS, users and ACLs the admin port shares. Callers need ALTER on the cluster. With none, whoever reaches the port may use it. Unset: the first listener that is not reserved for other brokers.',
+  },
+  'ottla.loopback.https.enable': {
     type: 'boolean',
-    scope: 'cluster',
-    default: false,
-    doc: 'Whether no port is exempt from the login of a listener. The Schema Registry and the admin port then have its TLS, users and ACLs, and a node does not start with a port that other machines could use without a login or ACLs.',
+    scope: 'node',
+    default: true,
+    doc: 'Whether the Schema Registry and the admin port use the TLS of a listener on loopback. They always do if their key names the listener, or it asks for client certificates. It is false beside the certificate that --tls makes, which serializers do not trust.',
   },
   'ottla.schema.registry.acls.enable': {
     type: 'boolean',

@@ -1,13 +1,27 @@
+import { randomUUID } from 'node:crypto'
+import { isLoopback } from '../../base/loopback.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type ListenerConfig, usesTls } from '../../config/listeners.ts'
+import type { UserPassword } from '../../config/users.ts'
 import type { HttpRequest, Logger } from '../../env/env.ts'
 import { readConfigFile } from '../../env/node/disk/config-file.ts'
 import { nodeHttp } from '../../env/node/http/http.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { type HttpPort, openHttpPort } from '../../http/http-port.ts'
-import { type ListenerSecurity, logIn, withoutSecurity } from '../../http/listener-security.ts'
-import { checkPort, listenerOf, warnOfOpenPorts } from '../../launch/access-rule.ts'
+import {
+  type ListenerSecurity,
+  logIn,
+  loginAmong,
+  withoutSecurity,
+} from '../../http/listener-security.ts'
+import {
+  checkPort,
+  hasLogin,
+  isGuarded,
+  listenerOf,
+  warnOfOpenPorts,
+} from '../../launch/access-rule.ts'
 import { BrokerSecurity } from '../../launch/broker-security.ts'
 import type { DeclaredTopic } from '../../launch/cluster-spec.ts'
 import type { FirstClient } from '../../launch/first-client.ts'
@@ -15,6 +29,7 @@ import { brokerInProcess } from '../../launch/local-broker.ts'
 import { LOOPBACK } from '../../launch/node-settings.ts'
 import { openProbePort } from '../../launch/probes.ts'
 import { ServiceAudit } from '../../launch/service-audit.ts'
+import { withLogin } from '../../launch/variables.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
 import { AuditLog } from '../../security/audit-log.ts'
 import { ListenerTls } from '../../security/listener-tls.ts'
@@ -43,6 +58,8 @@ const INHERITED = [
   'ottla.connect.allowed.files',
   ...LENDING_KEYS,
 ] as const
+/** The name in the login that a run gives its tests. The cluster has no such user. */
+const RUN_USER = 'ottla-run'
 const AUDIT = 'ottla.audit.log.enable'
 
 /** An HTTP port with which tests in other processes control the nodes. */
@@ -50,10 +67,14 @@ export class AdminPort {
   /** The nodes must be started with these instruments. */
   readonly instruments: Instruments
   readonly #port: number
+  readonly #isForRun: boolean
   readonly #config: BrokerConfig
   /** If there is one, the port has its address, TLS and users, and callers need ALTER on the cluster. */
   readonly #listener: ListenerConfig | undefined
+  /** The login of the program for which the port was opened, if the port has a login or ACLs. */
+  readonly #ownLogin: UserPassword | undefined
   #security: ListenerSecurity = withoutSecurity('')
+  #hasTls = false
   #audit: ServiceAudit | undefined
   /** Resolves when the broker is ready. Requests wait for it, so an open port is safe to use. */
   readonly #served: Promise<void>
@@ -61,11 +82,16 @@ export class AdminPort {
   #brokers: AdminBrokers | undefined
   #http: HttpPort | undefined
 
-  constructor(port: number, config: BrokerConfig, instruments: Instruments) {
+  /** With `isForRun`, the port is for the tests that this process starts, which get `urlForRun`. */
+  constructor(port: number, config: BrokerConfig, instruments: Instruments, isForRun = false) {
     this.instruments = instruments
     this.#port = port
     this.#config = config
     this.#listener = listenerOf(config, 'admin')
+    if (isForRun && this.#listener !== undefined && isGuarded(config, this.#listener)) {
+      this.#ownLogin = { username: RUN_USER, password: randomUUID() }
+    }
+    this.#isForRun = isForRun
     this.#served = new Promise((resolve) => {
       this.#isServed = resolve
     })
@@ -73,7 +99,7 @@ export class AdminPort {
 
   /** Resolves to the URL. Rejects with `ConfigError`, or `NetworkError` if the port is in use. */
   async open(logger: Logger, { nodes }: NodesHere, onlyHost?: string): Promise<string> {
-    warnOfOpenPorts(checkPort(this.#config, 'admin'), logger)
+    if (onlyHost === undefined) warnOfOpenPorts(checkPort(this.#config, 'admin'), logger)
     // A node that a test has stopped does not keep the others from being ready.
     const whyNotReady = () => {
       const wanted = nodes.filter(({ status, hasRun }) => status !== 'stopped' || !hasRun)
@@ -83,7 +109,11 @@ export class AdminPort {
     }
     const api = adminApi((request) => this.#brokersFor(request), whyNotReady)
     const { name = '', host, securityProtocol = 'PLAINTEXT' } = this.#listener ?? {}
-    const tls = usesTls(securityProtocol)
+    // The tests of a run do not know the listener's CA, and nothing leaves the machine.
+    const isNamed = this.#config.isSet('ottla.admin.listener')
+    const skipsTls = this.#isForRun && !isNamed && isLoopback(onlyHost ?? host ?? '')
+    this.#hasTls = usesTls(securityProtocol) && !skipsTls
+    const tls = this.#hasTls
       ? await new ListenerTls(this.#config, readConfigFile, name).settings()
       : undefined
     const log = new AuditLog(logger, this.instruments.machineClock)
@@ -95,6 +125,11 @@ export class AdminPort {
       this.#http = await openHttpPort(audited, api, options)
       return this.#http.url
     })
+  }
+
+  /** The URL with the login of the run. It must not be logged. */
+  get urlForRun(): string | undefined {
+    return this.#http && withLogin(this.#http.url, this.#ownLogin)
   }
 
   async #brokersFor(request: HttpRequest): Promise<AdminBrokers | undefined> {
@@ -135,20 +170,35 @@ export class AdminPort {
       return latest
     }
     const { config } = broker().context
-    // A node that has joined a cluster may have taken the key over since this port opened.
+    // A node that has joined a cluster may have taken keys over since this port opened.
     if (this.#audit !== undefined) this.#audit.isEnabled = config.get(AUDIT)
-    if (this.#listener !== undefined && this.#http !== undefined) {
+    const listener = listenerOf(config, 'admin')
+    if (listener !== undefined && this.#http !== undefined) {
       const [http, clock] = [this.#http, instruments.machineClock]
       const local = brokerInProcess(broker, clock, new NodeRandom())
-      this.#security = new BrokerSecurity(local, config, clock).of(this.#listener)
+      const security = new BrokerSecurity(local, config, clock).of(listener)
       // The port is open already, and gets renewed certificates from here on.
-      await this.#security.open(async () => http)
+      if (this.#hasTls) await security.open(async () => http)
+      this.#security = { ...security, logIn: this.#logInWith(security, config, listener) }
     }
     const { host = '127.0.0.1' } = broker().listeners[0] ?? {}
     this.#brokers = new AdminBrokers(main, (options) =>
       startKafka(this.#inheriting({ host, ...options }), firstClient),
     )
     this.#isServed()
+  }
+
+  #logInWith(
+    { logIn }: ListenerSecurity,
+    config: BrokerConfig,
+    listener: ListenerConfig,
+  ): ListenerSecurity['logIn'] {
+    const own = this.#ownLogin && loginAmong(new Map([[RUN_USER, this.#ownLogin.password]]))
+    // Without TLS, no caller can show the certificate that the listener demands.
+    const isShut =
+      listener.securityProtocol === 'SSL' && hasLogin(config, listener) && !this.#hasTls
+    return async (credentials) =>
+      (await own?.(credentials)) ?? (isShut ? undefined : logIn(credentials))
   }
 
   /** Returns the options of a further broker, which has the same `--like`, `--chaos` and `--check`. */
@@ -184,8 +234,8 @@ export async function openAdminPort(
   { here, instruments }: KafkaParts,
 ): Promise<OpenAdminPort> {
   const { config, logger } = here.view.newest
-  const port = new AdminPort(0, config, instruments)
-  const url = await port.open(logger, here, LOOPBACK)
+  const port = new AdminPort(0, config, instruments, true)
+  await port.open(logger, here, LOOPBACK)
   await port.control(main, here, undefined)
-  return { url, close: () => port.stopServing().then(() => port.close()) }
+  return { url: port.urlForRun!, close: () => port.stopServing().then(() => port.close()) }
 }

@@ -72,6 +72,7 @@ export interface PubSubOptions {
 
 /** The URLs of the services that run. Those of a cluster lead to its first node. */
 export interface ServiceAddresses {
+  /** With `users`, it has `USER:PASSWORD@` of the first super user, or else of the first user. */
   readonly schemaRegistryUrl?: string
   readonly consoleUrl?: string
   readonly httpUrl?: string
@@ -900,7 +901,7 @@ export interface ConnectBrokerOptions {
   readonly adminUrl?: string
   /** The PEM certificate to trust, if the admin port has TLS. */
   readonly ca?: string
-  /** The user to authenticate as, if the admin port asks for one. */
+  /** The user to authenticate as, if the admin port asks for one. Default: the login in its URL. */
   readonly user?: { readonly username: string; readonly password: string }
   /**
    * Adds an empty broker with these options, and controls that one until `close`, which removes it.

@@ -1,3 +1,4 @@
+import { unescape as decoded } from 'node:querystring'
 import { nodeHttp } from '../../env/node/http/http.ts'
 import { ThreadedHttp } from '../../env/node/http/threaded-http.ts'
 
@@ -70,6 +71,12 @@ export function loginOf(user: GatewayAccess['user']): Record<string, string> {
   if ('token' in user) return { authorization: `Bearer ${user.token}` }
   const credentials = Buffer.from(`${user.username}:${user.password}`).toString('base64')
   return { authorization: `Basic ${credentials}` }
+}
+
+/** Returns the `USER:PASSWORD@` of a URL. */
+export function loginIn({ username, password }: URL): GatewayAccess['user'] {
+  if (username === '') return undefined
+  return { username: decoded(username), password: decoded(password) }
 }
 
 function parsed(body: Buffer | undefined): object | undefined {

@@ -2,7 +2,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { environmentVariables } from '../../env/node/process/variables.ts'
 import { clientFacts } from '../../launch/client-facts.ts'
 import { SERVICES, type Service, type ServiceUrls, urlsBy } from '../../launch/table.ts'
-import { brokerVariables, connectionString, hostOf } from '../../launch/variables.ts'
+import { brokerVariables, connectionString, hostOf, withLogin } from '../../launch/variables.ts'
 import type { ServiceAddresses, ServiceOptions } from '../contract/contract.ts'
 import { FLAG, type OptionKinds } from './checked-options.ts'
 import { KINESIS, PUBSUB } from './gateway-options.ts'
@@ -24,7 +24,8 @@ export function servicesIn(options: Options): readonly Service[] {
 
 export function addressesOf(urls: ServiceUrls, config: BrokerConfig): ServiceAddresses {
   const { pubsub, eventhubs } = urls
-  const named: Urls = urlsBy(({ option }) => `${option}Url`, urls)
+  const registry = urls.registry && withLogin(urls.registry, clientFacts(config).registryUser)
+  const named: Urls = urlsBy(({ option }) => `${option}Url`, { ...urls, registry })
   return {
     ...named,
     ...(pubsub && { pubsubEmulatorHost: hostOf(pubsub) }),

@@ -2,7 +2,7 @@ import { errorText } from '../../base/error-text.ts'
 import { parsedJson } from '../../base/json/json.ts'
 import type { IncomingResponse, OutgoingRequest } from '../../env/env.ts'
 import { ThreadedHttp } from '../../env/node/http/threaded-http.ts'
-import { type GatewayAccess, loginOf } from '../contract/gateway-call.ts'
+import { type GatewayAccess, loginIn, loginOf } from '../contract/gateway-call.ts'
 import type { Answer, Calls } from './calls.ts'
 import { receivedError } from './sent-error.ts'
 import { tagged, untagged } from './tagged-json.ts'
@@ -30,7 +30,7 @@ export class AdminClient {
     // The path of an added broker has the prefix already.
     this.#base = base.includes('/v1/test') ? base : `${base}/v1/test`
     this.#url = new URL(`${this.#base}/calls`)
-    this.#headers = { 'content-type': 'application/json', ...loginOf(user) }
+    this.#headers = { 'content-type': 'application/json', ...loginOf(user ?? loginIn(this.#url)) }
     this.#http = new ThreadedHttp({ trusted: ca })
   }
 

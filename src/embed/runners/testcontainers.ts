@@ -19,6 +19,9 @@ import {
   type ClientFacts,
   connectionString,
   hostOf,
+  mightiestOf,
+  REGISTRY_GUARDS,
+  withLogin,
 } from '../../launch/variables.ts'
 import type { NewTopic, StartOptions, TopicSpec } from '../contract/contract.ts'
 import {
@@ -204,12 +207,13 @@ export class StartedOttlaContainer extends AbstractStartedContainer {
   /** With `adminPort`: the URL for `connectBroker`. Throws without. */
   get adminUrl(): string {
     if (!this.#options.adminPort) throw new Error('adminUrl needs the option adminPort: true')
-    return `http://${this.getHost()}:${this.getMappedPort(ADMIN_PORT)}`
+    const url = `http://${this.getHost()}:${this.getMappedPort(ADMIN_PORT)}`
+    return withLogin(url, userOf(this.#options))
   }
 
   /** With `schemaRegistry`: the URL of the Schema Registry. Throws without. */
   get schemaRegistryUrl(): string {
-    return this.#urlOf('registry')
+    return withLogin(this.#urlOf('registry'), factsOf(this.#options).registryUser)
   }
 
   /** This getter and the following ones throw unless their gateway's option is set. */
@@ -282,8 +286,18 @@ function settingsOf(
 }
 
 function factsOf(options: OttlaContainerOptions): ClientFacts {
-  const project = settingsOf(options)['ottla.pubsub.default.project'] ?? 'default'
-  return { user: options.users?.[0], project: String(project) }
+  const settings = settingsOf(options)
+  const project = String(settings['ottla.pubsub.default.project'] ?? 'default')
+  const isGuarded = REGISTRY_GUARDS.some((key) => String(settings[key] ?? false) !== 'false')
+  return {
+    user: options.users?.[0],
+    registryUser: isGuarded ? undefined : userOf(options),
+    project,
+  }
+}
+
+function userOf({ users = [], properties = {} }: OttlaContainerOptions) {
+  return mightiestOf(users, String(properties['super.users'] ?? ''))
 }
 
 function argumentsOf(options: OttlaContainerOptions): string[] {

@@ -55,10 +55,7 @@ it('ottla cluster has the users, and shows the warnings of its nodes', async () 
   const args = ['cluster', '--nodes', '2', '--base-port', '0', '--init', 'init.yaml']
   const cluster = ottla([...args, '--in-process'], path('.'))
   const [, servers] = await cluster.prints(/ready after \d+ ms: (\S+)/)
-  expect(cluster.stdout.match(/^for .*/gm)).toEqual([
-    'for users: clients',
-    'for anybody on this machine: brokers, controllers',
-  ])
+  expect(cluster.stdout.match(/^for .*/gm)).toEqual(['for users: clients, brokers, controllers'])
   const consume = `consume t --from start --exit -b ${servers} ${LOGIN}`.split(' ')
   expect((await ottla(consume, path('.')).end()).stdout).toBe('a\n')
   cluster.process.kill()

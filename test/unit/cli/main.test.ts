@@ -264,7 +264,8 @@ describe('serve', () => {
       OTTLA_SCHEMA_REGISTRY_PORT: '0',
     })
     const [, url] = await running.prints(/"schemaRegistry":"([^"]+)"/)
-    const subjects = await fetch(`${url}/subjects`)
+    const headers = { authorization: `Basic ${btoa('ann:secret')}` }
+    const subjects = await fetch(`${url}/subjects`, { headers })
     expect([subjects.status, await subjects.json()]).toEqual([200, []])
   })
 

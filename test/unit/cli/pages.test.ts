@@ -107,7 +107,7 @@ describe('the banner', () => {
     const services = { registry: 'http://a:1', http: 'http://a:2' }
     const text = banner(plain, config, { ...facts, metrics: 'http://a:3', services })
     expect(text).toContain('metrics  http://a:3  for anybody who reaches it\n')
-    expect(text).toContain('registry http://a:1  for anybody who reaches it\n')
+    expect(text).toContain('registry http://a:1  for users\n')
     expect(text).toContain('http     http://a:2  for users\n')
   })
 

@@ -191,7 +191,7 @@ async function refusalOf(call) {
 }
 
 function declaredMethods(): string[] {
-  const source = ['contract.ts', 'subscriptions.ts', 'runners/matchers.ts']
+  const source = ['contract/contract.ts', 'contract/subscriptions.ts', 'runners/matchers.ts']
     .map((file) => readFileSync(new URL(`../../../src/embed/${file}`, import.meta.url), 'utf8'))
     .join('\n')
   return [...source.matchAll(/^export interface (\w+)[^{]*\{\n([\s\S]*?)^\}/gm)].flatMap(

@@ -15,7 +15,7 @@ beforeAll(async () => {
     mqtt: true,
     schemaRegistry: true,
     logger: recordingLogger(lines, ['info', 'warn']),
-    properties: { 'ottla.audit.log.enable': true, 'ottla.security.strict.enable': true },
+    properties: { 'ottla.audit.log.enable': true },
   })
   await gateway.allow('ann', 'CREATE', 'CLUSTER')
   await gateway.allow('ann', 'WRITE', 'TOPIC', '_schemas')

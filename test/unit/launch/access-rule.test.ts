@@ -3,22 +3,22 @@ import { accessLines } from '../../../src/cli/local-cluster/status-page.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import {
   checkAccessRule,
-  checkAccessRuleAlone,
   checkPort,
   listenerOf,
+  openPortAlone,
   whoMayUse,
 } from '../../../src/launch/access-rule.ts'
 import { SERVICES } from '../../../src/launch/table.ts'
 import { OttlaProcess } from '../cli/process.ts'
 
 const ACLS = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
-const STRICT = { 'ottla.security.strict.enable': 'true' }
 const ANONYMOUS = { 'ottla.gateways.allow.anonymous': 'true' }
-const RELEASED_OPEN = ['registry', 'console', 'http', 'sql', 'connect', 'admin']
-const PORTS = [...SERVICES, { name: 'admin' } as const]
+const NONE = { 'ottla.schema.registry.listener': 'none', 'ottla.admin.listener': 'none' }
+const WITHOUT_KEYS = ['registry', 'console', 'http', 'sql', 'connect', 'admin']
+const PORTS = [...SERVICES, { name: 'admin', listenerKey: 'ottla.admin.listener' } as const]
 
 describe.each(PORTS)('the $name port', (port) => {
-  const { name } = port
+  const { name, listenerKey } = port
   const outcome = (listeners: string, more = {}) => {
     const own = 'portKey' in port ? { [port.portKey]: '1' } : {}
     const config = BrokerConfig.of({ listeners, ...own, ...more })
@@ -26,41 +26,66 @@ describe.each(PORTS)('the $name port', (port) => {
       const open = name === 'admin' ? checkPort(config, name) : checkAccessRule(config)
       return open.map((each) => `warns of ${each.port}`).join() || 'starts'
     } catch (error) {
-      expect(String(error)).toContain(`would open ${name} to other machines`)
-      return 'refused'
+      return String(error)
     }
   }
   const warns = `warns of ${name}`
+  const refused = expect.stringContaining(`would open ${name} to other machines`)
+  const withoutLogin = WITHOUT_KEYS.includes(name) ? warns : refused
 
   it.each(['PLAINTEXT://:9092', 'PLAINTEXT://10.0.0.1:9092', 'SSL://[::]:9092'])(
-    'is open on %s only if a release allowed that, or the setting does',
+    'is open on %s, unless its clients send keys that nobody checks',
     (listeners) => {
-      expect(outcome(listeners)).toBe(RELEASED_OPEN.includes(name) ? warns : 'refused')
-      expect(outcome(listeners, STRICT)).toBe('refused')
-      expect(outcome(listeners, { ...STRICT, ...ANONYMOUS })).toBe(warns)
+      expect(outcome(listeners)).toEqual(withoutLogin)
+      expect(outcome(listeners, ANONYMOUS)).toBe(warns)
     },
   )
 
   it('starts on loopback', () => {
     expect(outcome('PLAINTEXT://localhost:9092')).toBe('starts')
-    expect(outcome('PLAINTEXT://localhost:9092', STRICT)).toBe('starts')
   })
 
   it.each([
     ['SASL_PLAINTEXT://:9092', {}],
     ['SASL_PLAINTEXT://localhost:9092', {}],
     ['PLAINTEXT://:9092', ACLS],
-  ])('has the security of %s, or warns that it has not', (listeners, more) => {
-    const isExempt = name === 'registry' || name === 'admin'
-    expect(outcome(listeners, more)).toBe(isExempt ? warns : 'starts')
-    expect(outcome(listeners, { ...more, ...STRICT })).toBe('starts')
+  ])('has the security of %s', (listeners, more) => {
+    expect(outcome(listeners, more)).toBe('starts')
+    expect(listenerOf(BrokerConfig.of({ listeners, ...more }), name)).toBeDefined()
+  })
+
+  it('is open beside a login only if its key says so', () => {
+    const listeners = 'SASL_SSL://:9092,PLAINTEXT://:9094'
+    const ofNodes = { 'inter.broker.listener.name': 'SASL_SSL' }
+    const chosen = (listener: string) => outcome(listeners, { ...ofNodes, [listenerKey]: listener })
+    expect(outcome(listeners, { ...ofNodes, ...ANONYMOUS })).toContain(
+      `Set ${listenerKey}=SASL_SSL, or ${listenerKey}=PLAINTEXT to leave it open`,
+    )
+    expect([chosen('sasl_ssl'), chosen('plaintext')]).toEqual(['starts', withoutLogin])
+    const mayHaveNone = name === 'registry' || name === 'admin'
+    expect(chosen('none')).toMatch(mayHaveNone ? warns : 'is not a listener for clients')
   })
 })
 
-it.each(SERVICES)('judges $name by the listener that its key names', ({ portKey, listenerKey }) => {
-  const listeners = 'SASL_SSL://:9092,OPEN://:9094'
-  const config = BrokerConfig.of({ listeners, [portKey]: '1', [listenerKey]: 'open', ...STRICT })
-  expect(() => checkAccessRule(config)).toThrow('would open')
+it('ACLs of subjects are refused beside a registry that would bypass them', () => {
+  const registry = { 'ottla.schema.registry.port': '1', 'ottla.schema.registry.listener': 'none' }
+  const config = BrokerConfig.of({
+    ...registry,
+    ...ACLS,
+    'ottla.schema.registry.acls.enable': 'true',
+  })
+  expect(() => checkAccessRule(config)).toThrow('would bypass')
+})
+
+it.each([
+  ['SASL_SSL://localhost:1', {}, 'SASL_PLAINTEXT'],
+  ['SSL://localhost:1', {}, 'PLAINTEXT'],
+  ['SASL_SSL://:1', {}, 'SASL_SSL'],
+  ['SSL://localhost:1', { 'ssl.client.auth': 'required' }, 'SSL'],
+  ['SSL://localhost:1', { 'ottla.schema.registry.listener': 'ssl' }, 'SSL'],
+])('beside a generated certificate, the registry of %s with %j has %s', (listeners, more, has) => {
+  const config = BrokerConfig.of({ listeners, 'ottla.loopback.https.enable': 'false', ...more })
+  expect(listenerOf(config, 'registry')?.securityProtocol).toBe(has)
 })
 
 it.each([
@@ -78,27 +103,20 @@ it.each([
 it('is told once for all nodes of a local cluster', () => {
   const ports = { 'ottla.http.port': '1', 'ottla.schema.registry.port': '2' }
   const config = BrokerConfig.of({ listeners: 'SASL_PLAINTEXT://localhost:9092', ...ports })
-  expect(accessLines([config, config])).toEqual([
-    'for users: clients, http',
-    'for anybody on this machine: registry',
-    expect.stringMatching(/^the registry port is open: .*ottla.schema.registry.listener/),
-  ])
+  expect(accessLines([config, config])).toEqual(['for users: clients, registry, http'])
 })
 
-it('holds a service without a broker to the same rule', () => {
-  const check = (host: string, hasLogin: boolean, more = {}) =>
-    checkAccessRuleAlone(BrokerConfig.of(more), 'sql', { host, hasLogin })
+it('warns of a service without a broker that other machines reach without a login', () => {
+  const check = (host: string, hasLogin: boolean) => openPortAlone('sql', { host, hasLogin })
   expect(check('0.0.0.0', false)).toMatchObject([{ port: 'sql' }])
-  expect(() => check('0.0.0.0', false, STRICT)).toThrow('would open sql')
-  expect([...check('0.0.0.0', true, STRICT), ...check('127.0.0.1', false, STRICT)]).toEqual([])
+  expect([...check('0.0.0.0', true), ...check('127.0.0.1', false)]).toEqual([])
 })
 
-it('tells that devices are confined on other ports only with ACLs', () => {
+it('refuses to confine devices without ACLs', () => {
   const devices = { 'ottla.mqtt.port': '1', 'ottla.mqtt.device.topics': 'devices/%u/#' }
   const check = (more = {}) => checkAccessRule(BrokerConfig.of({ ...devices, ...more }))
-  expect(check()).toMatchObject([{ port: 'mqtt', advice: 'set authorizer.class.name' }])
-  expect(() => check(STRICT)).toThrow('confines devices only on the MQTT port')
-  expect(check({ ...STRICT, ...ACLS })).toEqual([])
+  expect(check).toThrow(`set authorizer.class.name=${ACLS['authorizer.class.name']}`)
+  expect(check(ACLS)).toEqual([])
 })
 
 describe('ottla serve with users and ACLs', () => {
@@ -123,24 +141,23 @@ describe('ottla serve with users and ACLs', () => {
     return { serving, access, statuses, admin }
   }
 
-  it('leaves the registry and the admin port open, and says so', async () => {
-    const { serving, access, statuses } = await serve({})
+  it('leaves the registry and the admin port open if their keys say so', async () => {
+    const { serving, access, statuses } = await serve(NONE)
     expect(await statuses()).toEqual([200, 200, 200])
     expect(access).toMatchObject({ admin: 'anybody on this machine' })
     await serving.prints(/ottla\.schema\.registry\.listener.*the registry port is open/)
-    await serving.prints(/ottla\.security\.strict\.enable.*the admin port is open/)
   })
 
   it.each([
     [
-      STRICT,
+      {},
       [
         ['refused', 'login', undefined],
         ['refused', 'POST /v1/test/reset', 'User:ann'],
         ['changed', 'POST /v1/test/reset', 'User:admin'],
       ],
     ],
-    [{}, Array(3).fill(['changed', 'POST /v1/test/reset', 'User:ANONYMOUS'])],
+    [NONE, Array(3).fill(['changed', 'POST /v1/test/reset', 'User:ANONYMOUS'])],
   ])('audits changes and refusals of the admin port with %j', async (keys, expected) => {
     const { serving, admin } = await serve({ ...keys, 'ottla.audit.log.enable': true })
     const post = (user: string, path: string, body = {}) => {
@@ -157,8 +174,8 @@ describe('ottla serve with users and ACLs', () => {
     expect(entries.map(({ msg, api, principal }) => [msg, api, principal])).toEqual(expected)
   })
 
-  it('closes them if it is strict, but answers probes', async () => {
-    const { access, statuses } = await serve(STRICT)
+  it('closes them by default, but answers probes', async () => {
+    const { access, statuses } = await serve({})
     expect(await statuses()).toEqual([401, 401, 200])
     expect(await statuses(as('ann'))).toEqual([403, 403, 200])
     expect(await statuses(as('admin'))).toEqual([200, 200, 200])

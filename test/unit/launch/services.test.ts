@@ -18,6 +18,8 @@ async function closing<Running extends { close(): Promise<void> }>(starting: Pro
   return running
 }
 
+const OPEN_REGISTRY = { 'ottla.schema.registry.listener': 'none' }
+
 async function register(url: string | undefined, subject: string) {
   const body = JSON.stringify({ schema: `{"type":"fixed","name":"${subject}","size":1}` })
   return (await fetch(`${url}/subjects/${subject}/versions`, { method: 'POST', body })).json()
@@ -36,7 +38,7 @@ describe('services of a broker', () => {
 
   it('need no login, no ACL and no free connection', async () => {
     const users = [{ username: 'ann', password: 'secret' }]
-    const properties = { ...AUTHORIZER, 'max.connections': 0 }
+    const properties = { ...AUTHORIZER, ...OPEN_REGISTRY, 'max.connections': 0 }
     const broker = await closing(
       startBroker({ schemaRegistry: true, tls: true, users, properties }),
     )
@@ -115,7 +117,11 @@ describe('services of a cluster', () => {
   }
 
   it('reach other nodes with the login of their own, and outlive a failure', async () => {
-    const options = { host: HOST, schemaRegistry: true, properties: secured }
+    const options = {
+      host: HOST,
+      schemaRegistry: true,
+      properties: { ...secured, ...OPEN_REGISTRY },
+    }
     const cluster = await closing(startCluster(options))
     const urls = cluster.nodes.map((node) => node.schemaRegistryUrl)
     expect([new Set(urls).size, cluster.schemaRegistryUrl]).toEqual([3, urls[0]])

@@ -73,10 +73,6 @@ transaction.state.log.replication.factor: {{ $factor }}
 transaction.state.log.min.isr: {{ $inSync }}
 share.coordinator.state.topic.replication.factor: {{ $factor }}
 share.coordinator.state.topic.min.isr: {{ $inSync }}
-{{- /* A strict node would refuse to confine devices without ACLs. */}}
-{{- if and .Values.sasl.secretName (or .Values.sasl.acls (not (hasKey .Values.config "ottla.mqtt.device.topics"))) }}
-ottla.security.strict.enable: true
-{{- end }}
 {{- end }}
 
 {{/* Helm would print a large number with an exponent. */}}

@@ -1,21 +1,19 @@
 /** Where the port of `ottla connect` listens, and who may use it. */
 
-import { isLoopback } from '../../../base/loopback.ts'
 import { PropertiesError, parseProperties } from '../../../config/properties.ts'
 import type { Standalone } from '../../../launch/standalone.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
+import { hostOptions, listeningHost } from './standalone.ts'
 
-const DEFAULT_HOST = '127.0.0.1'
 const DEFAULT_PORT = 8083
 
 export const portOptions: OptionTable = {
   port: { argument: 'PORT', doc: `port of the REST API, 0 for any (default: ${DEFAULT_PORT})` },
-  host: { argument: 'HOST', doc: `address to listen on (default: ${DEFAULT_HOST})` },
+  ...hostOptions,
   users: { argument: 'FILE', doc: 'require authentication; each line is NAME=PASSWORD' },
   tls: { doc: 'serve HTTPS, with --set ssl.keystore.location=FILE' },
-  'no-login': { doc: 'let everybody who reaches --host use the port' },
 }
 
 /** Returns the address, TLS and users of the REST port. Throws `UsageError` and `ToolFailure`. */
@@ -24,20 +22,14 @@ export function portOf(
   keys: ReadonlyMap<string, string>,
   context: ToolContext,
 ): Pick<Standalone, 'host' | 'port' | 'hasTls' | 'users'> {
-  const host = options.one('host') ?? DEFAULT_HOST
   const path = options.one('users')
   const hasTls = options.has('tls')
   const asksCertificates = hasTls && keys.get('ssl.client.auth') === 'required'
-  if (!isLoopback(host) && path === undefined && !asksCertificates && !options.has('no-login')) {
-    throw new UsageError(
-      [
-        `whoever reaches the port on ${host} could read the passwords of connectors, and use this cluster. Add`,
-        '  --users FILE                            for a login, best with --tls',
-        '  --tls --set ssl.client.auth=required    for client certificates',
-        '  --no-login                              if only those you trust can reach it',
-      ].join('\n'),
-    )
-  }
+  const risk = 'read the passwords of connectors, and use this cluster'
+  const host = listeningHost(options, path === undefined && !asksCertificates ? risk : undefined, [
+    '--users FILE                            for a login, best with --tls',
+    '--tls --set ssl.client.auth=required    for client certificates',
+  ])
   const tlsKey = [...keys.keys()].find((key) => key.startsWith('ssl.'))
   if (tlsKey !== undefined && !hasTls) {
     throw new UsageError(`--set ${tlsKey} is for the port, and needs --tls; -X is for the cluster`)

@@ -1,7 +1,7 @@
+import { logsIn } from '../../../client/client-settings.ts'
 import type { ClientCommand } from './command.ts'
-import { loggingTo, serveUntilStopped } from './standalone.ts'
+import { hostOptions, listeningHost, loggingTo, serveUntilStopped } from './standalone.ts'
 
-const DEFAULT_HOST = '127.0.0.1'
 const DEFAULT_PORT = 8080
 
 export const command: ClientCommand = {
@@ -17,7 +17,7 @@ export const command: ClientCommand = {
       summary: 'serve a web page with the topics, records and groups of a cluster',
       options: {
         port: { argument: 'PORT', doc: `port of the page, 0 for any (default: ${DEFAULT_PORT})` },
-        host: { argument: 'HOST', doc: `address to listen on (default: ${DEFAULT_HOST})` },
+        ...hostOptions,
         write: { doc: 'allow changes; visitors from other machines log in to the cluster' },
         'allowed-hosts': {
           argument: 'NAME,…',
@@ -27,9 +27,19 @@ export const command: ClientCommand = {
       },
       async run(client, options, context) {
         const { print } = context
+        const hasClusterLogins = options.has('write') && client.settings.sasl !== undefined
+        const lendsLogin = logsIn(client.settings) && !hasClusterLogins
+        const risk = lendsLogin ? "read records with this command's login" : undefined
+        const host = listeningHost(options, risk, [
+          'ottla serve --with console              so that each visitor logs in',
+          ...(client.settings.sasl
+            ? ['--write                                 for the same, and changes, on any cluster']
+            : []),
+        ])
         const { startStandalone } = await import('../../../launch/service-host.ts')
         const server = await startStandalone('console', {
-          host: options.one('host') ?? DEFAULT_HOST,
+          host,
+          hasClusterLogins,
           port: options.number('port') ?? DEFAULT_PORT,
           client: client.settings,
           settings: [

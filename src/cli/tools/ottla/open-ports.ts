@@ -13,7 +13,7 @@ import { reasonOf } from './run-command.ts'
 
 /** The keys that decide who may use a port. Kafka may have values for others that Ottla refuses. */
 const OF_ACCESS =
-  /listener|\.port$|^process\.roles|^super\.users|^authorizer|client\.auth|inter\.broker|^ottla\.(security|gateways|default\.host|schema\.registry\.acls)/
+  /listener|\.port$|^process\.roles|^super\.users|^authorizer|client\.auth|inter\.broker|^ottla\.(loopback|gateways|default\.host|schema\.registry\.acls)/
 
 /** Shows the ports of which the brokers warn at their start. The JSON is null if that is unknown. */
 export async function openPorts(

@@ -104,13 +104,12 @@ it('the admin port of a joined node is audited if the cluster is', async () => {
 })
 
 it('a node names what it cannot take over, and joins once it has that', async () => {
-  const [secret, strict] = ['delegation.token.secret.key=hush', 'ottla.security.strict.enable=true']
-  const { first, second, joining } = await twoNodes(secret, strict)
+  const secret = 'delegation.token.secret.key=hush'
+  const { first, second } = await twoNodes(secret)
   await first().ready()
   const { stdout, stderr } = await second().end()
   expect(stderr).toContain('delegation.token.secret.key (a secret)')
   expect(stdout + stderr).not.toContain('hush')
-  expect((await serve(`${joining} --admin-port 0`, secret).end()).stderr).toContain(strict)
   const unreachable = await second(secret, `listeners=OTHER://${HOST}:0`).end()
   expect(unreachable.stderr).toContain('listeners (the other brokers name theirs PLAINTEXT)')
   await second(secret).ready()

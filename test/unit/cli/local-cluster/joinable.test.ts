@@ -135,16 +135,16 @@ it('a second node gets no vote, and a fourth only that of a removed voter', asyn
 it('a node with users opens no controller without a login, unless it is told to', async () => {
   const user = '--user admin:secret'
   const { stderr } = await serve(1, `--joinable ${user}`).end()
-  expect(stderr).toContain('Add CONTROLLER:SASL_PLAINTEXT to listener.security.protocol.map')
+  expect(stderr).toContain('protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT')
   const blocks = codeBlocks(readPage('docs/operating/cluster.md')).map((it) => it.lines.join('\n'))
   writeFileSync(join(folder, 'login'), blocks.find((text) => text.includes('jaas')) ?? '')
   const open = '--set listener.security.protocol.map=CONTROLLER:PLAINTEXT'
-  await serve(1, `--joinable ${user} -c login ${open}`).prints(/port \d+ is less secure/)
+  await serve(1, `--joinable ${user} -c login ${open}`).prints(/the CONTROLLER port is open/)
   await kill(running[1])
   await serve(1, `--joinable ${user} -c login`).ready()
   const others = [2, 3].map((id) => serve(id, `--join ${addressOf(1)} ${user} -c login`))
   await Promise.all(others.map((node) => node.prints(/is now a voter/)))
-  expect(running.map(({ stdout }) => stdout).join()).not.toContain('less secure')
+  expect(running.map(({ stdout }) => stdout).join()).not.toContain('port is open')
 }, 120_000)
 
 it('the controller listens and is advertised where the listener for brokers is', async () => {

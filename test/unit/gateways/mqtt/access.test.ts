@@ -202,6 +202,8 @@ it('takes the user from a client certificate, and nothing without TLS', async ()
       'ssl.truststore.certificates': device.certificate,
       'ssl.principal.mapping.rules': 'RULE:^CN=([^,]*).*$/$1/',
       'ottla.mqtt.device.topics': 'devices/%u/#',
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': true,
     },
   })
   onTestFinished(() => broker.close())

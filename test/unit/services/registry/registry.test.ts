@@ -435,7 +435,8 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
   })
 
   it('connects to brokers with TLS and users', async () => {
-    await restart({ tls: true, users: [{ username: 'ada', password: 'secret' }] })
+    const properties = { 'ottla.schema.registry.listener': 'none' }
+    await restart({ tls: true, users: [{ username: 'ada', password: 'secret' }], properties })
     expect((await register('a', 'int')).body).toMatchObject({ id: 1 })
   })
 })

@@ -146,5 +146,5 @@ it.each(['consume --from start --exit --decode', 'topic analyze'])(
 )
 
 it('the key is refused where no ACL would apply', async () => {
-  await expect(startBroker({ properties })).rejects.toThrow('without authorizer.class.name')
+  await expect(startBroker({ properties })).rejects.toThrow('set authorizer.class.name')
 })
