@@ -56,8 +56,7 @@ export class LeaseConsumer {
   /** The leased records that `next` has not returned yet. Each leader may send `maxRecords`. */
   #unclaimed: LeasedRecord[] = []
   readonly #settling = new Set<Promise<boolean>>()
-  readonly #ready: Promise<void>
-  #markReady = () => {}
+  readonly #ready = Promise.withResolvers<void>()
   #call:
     | { readonly maxRecords: number; readonly resolve: (records: LeasedRecord[]) => void }
     | undefined
@@ -71,9 +70,6 @@ export class LeaseConsumer {
     this.#options = options
     this.#leaseMs = leaseMs
     this.#leases = new Leases(client)
-    this.#ready = new Promise((resolve) => {
-      this.#markReady = resolve
-    })
     this.#fetcher = new LeaseFetcher(client, {
       groupId,
       topic,
@@ -83,7 +79,7 @@ export class LeaseConsumer {
       local: options.local,
       wanted: () => this.#call?.maxRecords ?? 0,
       onLeased: (partition) => this.#receive(partition),
-      onReady: () => this.#markReady(),
+      onReady: () => this.#ready.resolve(),
       onError: (error) => options.onError?.(error),
     })
   }
@@ -94,7 +90,7 @@ export class LeaseConsumer {
    */
   ready(): Promise<void> {
     this.#fetcher.fetch()
-    return this.#ready
+    return this.#ready.promise
   }
 
   /**
@@ -136,7 +132,7 @@ export class LeaseConsumer {
   async #close(): Promise<void> {
     this.#fetcher.stop()
     this.#timer?.cancel()
-    this.#markReady()
+    this.#ready.resolve()
     this.#call?.resolve([])
     this.#call = undefined
     for (const record of this.#held.keys()) void this.settle(record, { type: 'return' })

@@ -5,8 +5,9 @@ import { type MetadataAppend, type MetadataLog, notController } from '../quorum/
 
 /** Collects the records of several operations into one atomic batch of the metadata log. */
 export class OpenBatch {
+  readonly #closing = Promise.withResolvers<() => Promise<void>>()
   /** Resolves when the batch is closed or discarded, to a function that waits for its commit. */
-  readonly closed: Promise<() => Promise<void>>
+  readonly closed = this.#closing.promise
   /** True if the metadata log has refused the records, so that nothing of them is left. */
   isRefused = false
   readonly #clock: Clock
@@ -15,15 +16,11 @@ export class OpenBatch {
   readonly #records: MetadataRecord[] = []
   readonly #encoded: Buffer[] = []
   #lastResponse: Promise<void> | undefined
-  #settle: (whenCommitted: () => Promise<void>) => void = () => undefined
 
   constructor(clock: Clock, metadataLog: Pick<MetadataLog, 'append' | 'endOffset'>) {
     this.#clock = clock
     this.#metadataLog = metadataLog
     this.#baseOffset = metadataLog.endOffset
-    this.closed = new Promise((resolve) => {
-      this.#settle = resolve
-    })
   }
 
   append(records: readonly MetadataRecord[]): MetadataAppend {
@@ -65,15 +62,15 @@ export class OpenBatch {
       const committed = isEmpty
         ? Promise.resolve()
         : this.#metadataLog.append(this.#records, this.#encoded).committed
-      this.#settle(() => committed)
+      this.#closing.resolve(() => committed)
     } catch (error) {
       this.isRefused = true
-      this.#settle(() => Promise.reject(error))
+      this.#closing.resolve(() => Promise.reject(error))
     }
   }
 
   /** Fails the operations, because another node leads. */
   discard(): void {
-    this.#settle(() => Promise.reject(notController()))
+    this.#closing.resolve(() => Promise.reject(notController()))
   }
 }

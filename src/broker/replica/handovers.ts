@@ -23,7 +23,7 @@ interface Handover {
   readonly apply: () => void
   untilMs: number
   /** Exists once somebody waits for the end. */
-  ended?: { readonly promise: Promise<void>; readonly resolve: () => void }
+  ended?: PromiseWithResolvers<void>
 }
 
 /**
@@ -80,13 +80,9 @@ export class Handovers {
 
   #whenEnded(partition: Partition): Promise<void> | undefined {
     const handover = this.#open.get(partition)
-    if (handover === undefined || handover.ended !== undefined) return handover?.ended?.promise
-    let resolve: () => void = () => undefined
-    const promise = new Promise<void>((resolved) => {
-      resolve = resolved
-    })
-    handover.ended = { promise, resolve }
-    return promise
+    if (handover === undefined) return undefined
+    handover.ended ??= Promise.withResolvers()
+    return handover.ended.promise
   }
 
   /** Producers cannot write to internal and mirrored topics, so those have nothing to wait for. */

@@ -262,10 +262,7 @@ export class TransactionCoordinator {
   }
 
   async #whenCompleted(transactionalId: string, waitMs: number): Promise<void> {
-    let resolve: () => void = () => undefined
-    const waited = new Promise<void>((resolveWaited) => {
-      resolve = resolveWaited
-    })
+    const { promise: waited, resolve } = Promise.withResolvers<void>()
     const timer = this.#options.clock.after(waitMs, resolve)
     try {
       this.#completions.release(transactionalId)

@@ -59,10 +59,7 @@ export async function serveUntil(
   readyFile: ReadyFile | undefined,
   start: (failed: CommandHost['failed']) => Promise<CommandNodes>,
 ): Promise<void> {
-  let fail: (error: Error) => void = () => {}
-  const failure = new Promise<Error>((resolve) => {
-    fail = resolve
-  })
+  const { promise: failure, resolve: fail } = Promise.withResolvers<Error>()
   const running = await Promise.race([start((_, error) => fail(error)), signal.then(givenUp)])
   // The start is abandoned after a stop signal, since it may wait for its quorum indefinitely.
   if (running === undefined) process.exit(0)

@@ -87,15 +87,12 @@ export class NeededAcls {
       this.#note(caller, operation, type, name, isAll || (isAnswered && LISTINGS.has(api)))
       return true
     })
-    let answer: ((response: HandlerResult<Name>) => void) | undefined
-    const answered = new Promise<HandlerResult<Name>>((resolve) => {
-      answer = resolve
-    })
+    const { promise: answered, resolve: answer } = Promise.withResolvers<HandlerResult<Name>>()
     const result = authorization(access, context, request, () => answered)
     if (result === answered || !(result instanceof Promise)) return
     onResponse((response) => {
       isAnswered = true
-      answer?.(response ?? CLOSE_CONNECTION)
+      answer(response ?? CLOSE_CONNECTION)
       this.#host.inBackground(result)
     })
   }

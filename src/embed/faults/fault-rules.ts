@@ -58,7 +58,7 @@ export class FaultRules implements Faults {
   /** The delayed requests, each as a function that is told whether to execute the request. */
   readonly #held = new Map<(goesOn: boolean) => void, BrokerContext>()
   readonly #stopping = new WeakSet<BrokerContext>()
-  #cleared: { readonly promise: Promise<void>; readonly resolve: () => void } = deferred()
+  #cleared = Promise.withResolvers<void>()
 
   constructor(apis: readonly string[], seed: number) {
     this.#apis = new Set(apis)
@@ -170,7 +170,7 @@ export class FaultRules implements Faults {
     this.#log = []
     this.#hasDroppedUntold = false
     this.#cleared.resolve()
-    this.#cleared = deferred()
+    this.#cleared = Promise.withResolvers<void>()
   }
 
   /** Like `clear`, and also restarts the numbering of rules and the seeded random numbers. */
@@ -295,12 +295,4 @@ function matchesPartitions(
       (topic === undefined || each.topic === topic) &&
       (partition === undefined || each.partition === partition),
   )
-}
-
-function deferred() {
-  let resolve = () => {}
-  const promise = new Promise<void>((settle) => {
-    resolve = settle
-  })
-  return { promise, resolve }
 }

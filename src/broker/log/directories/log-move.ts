@@ -214,10 +214,7 @@ export class LogMove {
       await this.#wait()
       return false
     }
-    let done: () => void = () => undefined
-    const paused = new Promise<void>((resolve) => {
-      done = resolve
-    })
+    const { promise: paused, resolve: done } = Promise.withResolvers<void>()
     source.pause()
     source.owner.onPause?.(paused)
     this.pausedSinceMs = context.env.clock.monotonicMs()

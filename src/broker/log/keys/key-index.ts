@@ -153,10 +153,7 @@ export class KeyIndex {
   /** Resolves when the index is ready or closed, or after `limitMs`. */
   async whenReady(limitMs: number): Promise<void> {
     if (this.isReady || this.#isClosed) return
-    let wake: () => void = () => undefined
-    const woken = new Promise<void>((resolve) => {
-      wake = resolve
-    })
+    const { promise: woken, resolve: wake } = Promise.withResolvers<void>()
     this.#waiters.add(wake)
     await within(this.#context.env.clock, limitMs, woken, wake)
     this.#waiters.delete(wake)

@@ -60,10 +60,7 @@ export class Verifications {
 
   queue(producerId: number): Turn {
     const come = this.#queues.get(producerId)
-    let done: () => void = () => undefined
-    const last = new Promise<void>((resolve) => {
-      done = resolve
-    })
+    const { promise: last, resolve: done } = Promise.withResolvers<void>()
     this.#queues.set(producerId, last)
     return {
       come,

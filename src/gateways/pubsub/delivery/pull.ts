@@ -66,19 +66,16 @@ export function pullOf(context: DeliveryContext, dispatchers: Dispatchers): Hand
 class Puller implements Subscriber {
   readonly user: Subscriber['user']
   readonly leaseMs: number
-  readonly over: Promise<void>
+  readonly #ending = Promise.withResolvers<void>()
+  readonly over = this.#ending.promise
   capacity: Capacity
   received: readonly Received[] = []
   error: StatusError | undefined
-  #resolve = () => {}
 
   constructor(user: Subscriber['user'], count: number, leaseMs: number) {
     this.user = user
     this.leaseMs = leaseMs
     this.capacity = { messages: count, bytes: MAX_BYTES }
-    this.over = new Promise((resolve) => {
-      this.#resolve = resolve
-    })
   }
 
   get isOver(): boolean {
@@ -102,6 +99,6 @@ class Puller implements Subscriber {
 
   finish(): void {
     this.capacity = NO_CAPACITY
-    this.#resolve()
+    this.#ending.resolve()
   }
 }

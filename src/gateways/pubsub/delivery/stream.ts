@@ -23,8 +23,9 @@ const MAX_OUTSTANDING = 50_000
 export class Stream implements Subscriber {
   readonly isStream = true
   readonly user: EndUser
+  readonly #ending = Promise.withResolvers<unknown>()
   /** Resolves when the stream has ended, to the error for the caller if there is one. */
-  readonly ended: Promise<unknown>
+  readonly ended = this.#ending.promise
   leaseMs: number
   readonly #dispatcher: Dispatcher
   readonly #send: (response: Response) => Promise<void>
@@ -34,7 +35,6 @@ export class Stream implements Subscriber {
   #outstandingBytes = 0
   #sendingCount = 0
   #isOver = false
-  #resolve: (error: unknown) => void = () => {}
 
   constructor(
     context: DeliveryContext,
@@ -50,9 +50,6 @@ export class Stream implements Subscriber {
     this.#send = send
     this.#maxMessages = messages > 0 ? Math.min(messages, MAX_OUTSTANDING) : MAX_OUTSTANDING
     this.#maxBytes = bytes > 0 ? bytes : Number.POSITIVE_INFINITY
-    this.ended = new Promise((resolve) => {
-      this.#resolve = resolve
-    })
     this.#outstanding = new LeaseWatch(context, {
       subscription: () => dispatcher.subscription,
       isUrgent: () => !this.#isOver && this.#isFull,
@@ -124,6 +121,6 @@ export class Stream implements Subscriber {
   /** Ends the stream. Its messages stay leased, since the client may still acknowledge them. */
   end(error?: unknown): void {
     this.#isOver = true
-    this.#resolve(error)
+    this.#ending.resolve(error)
   }
 }
