@@ -16,7 +16,7 @@ const commands = {
   'min-listen': [here('./baselines/min-listen.cjs')],
 }
 
-/** Where it is set, Node 20 reads these certificates at every start, which takes it 60 ms. */
+/** Where it is set, Node reads these certificates at every start. */
 const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined }
 
 /** A server under load: Ottla, a baseline, or one that was already running. */

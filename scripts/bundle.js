@@ -12,8 +12,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { createRequire } from 'node:module'
-import { basename, dirname, join, relative } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
 import { claimBuild } from './build-users.ts'
@@ -76,12 +75,12 @@ const withoutPinoStreams = {
  * Libraries for certificates (a third of all code), tokens, regular expressions, codecs, CSV, YAML
  * and WebSocket, kept out of the main bundle so that they are loaded only when needed.
  */
-const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd', 'csv-parse', 'ws', 'yaml']
+const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'csv-parse', 'ws', 'yaml']
 /** The shell for the scripts of Compose files. Its entry for browsers cannot reach the machine. */
 const SHELL = 'just-bash/browser'
 /** The packages that this entry has inside itself, where the bundler cannot see them. */
 const IN_SHELL = [
-  ...['just-bash/node_modules/re2js', 'file-type', 'strtok3', 'token-types', 'uint8array-extras'],
+  ...['re2js-in-shell', 'file-type', 'strtok3', 'token-types', 'uint8array-extras'],
   ...['@tokenizer/inflate', '@borewit/text-codec', 'ieee754', 'debug', 'ms'],
 ]
 const librariesApart = {
@@ -229,7 +228,7 @@ const options = {
   bundle: true,
   platform: 'node',
   format: 'cjs',
-  target: 'node20.19',
+  target: 'node26',
   // Becomes `require`: code that load.cjs or Jest runs cannot use `import()`.
   supported: { 'dynamic-import': false },
   define: {
@@ -267,8 +266,11 @@ const library = {
   setup: ({ onResolve }) =>
     onResolve({ filter: /^ottla$/ }, () => ({ path: './index.js', external: true })),
 }
+/** These entries check the version of Node first, so an older one must be able to parse them. */
 const runner = {
   ...options,
+  target: 'node18',
+  banner: { js: "'use strict';require('./node-version.js');" },
   external: [...external, 'vitest'],
   plugins: [...options.plugins, library],
 }
@@ -381,7 +383,7 @@ const bundles = await Promise.all([
       format: 'esm',
       // The global setup finds the script of its broker with `require`.
       banner: {
-        js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);",
+        js: "import './node-version.js';const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);",
       },
       supported: {},
     }),
@@ -405,14 +407,10 @@ writeDeclarations(root, `${root}/dist`, {
   'src/embed/runners/vitest.ts': 'vitest.d.mts',
   'src/embed/runners/vitest-setup.ts': 'vitest-setup.d.mts',
 })
-const zstdMain = createRequire(import.meta.url).resolve('@bokuweb/zstd-wasm')
-const zstdWasm = join(dirname(zstdMain), 'zstd.wasm')
-writeFileSync(`${root}/dist/zstd.wasm`, readFileSync(zstdWasm))
 const inputs = new Set([
   ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
   ...pageSources,
   ...IN_SHELL.map((name) => `node_modules/${name}/package.json`),
-  relative(root, zstdWasm).replaceAll('\\', '/'),
 ])
 const packages = packagesOf(root, [...inputs])
 writeFileSync(`${root}/dist/LICENSES.txt`, licensesOf(packages, `${root}/scripts/notices`))
@@ -428,6 +426,7 @@ const buildId = contents.digest('hex').slice(0, 16)
 for (const name of ['load', 'realm']) {
   copyFileSync(`${root}/scripts/${name}.cjs`, `${root}/dist/${name}.js`)
 }
+copyFileSync(`${root}/scripts/entries/node-version.js`, `${root}/dist/node-version.js`)
 writeFileSync(`${root}/dist/main.js`, mainScript(buildId))
 writeFileSync(
   `${root}/dist/services-main.js`,
@@ -446,6 +445,7 @@ writeFileSync(`${root}/dist/package.json`, '{ "type": "commonjs" }\n')
 /** The last line never runs: it declares the exported names for Node's ES module loader. */
 function index(names, build) {
   return `'use strict'
+require('./node-version.js')
 const library = require('./load.js')('ottla', 'library-${build}', 'library')
 module.exports = library
 0 && (module.exports = { ${names.join(', ')} })

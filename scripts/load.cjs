@@ -1,9 +1,8 @@
 'use strict'
 // Runs a bundle of this folder and caches its compiled code, which saves 0.2 s from the second
-// start on. `module.enableCompileCache()` of newer Node versions caches only code that is compiled
-// while a module is loaded, none of its functions. The cache is beside the code, not in the shared
-// temporary directory, where others could plant one. Without write access to this folder there is
-// no cache.
+// start on. `module.enableCompileCache()` caches only code that is compiled while a module is
+// loaded, none of its functions. The cache is beside the code, not in the shared temporary
+// directory, where others could plant one. Without write access to this folder there is no cache.
 const {
   closeSync,
   mkdirSync,

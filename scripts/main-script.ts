@@ -15,6 +15,12 @@ export function mainScript(build: string): string {
   ])
   return `#!/usr/bin/env node
 'use strict'
+try {
+  require('./node-version.js')
+} catch (error) {
+  console.error(error.message)
+  process.exit(1)
+}
 const { basename } = require('node:path')
 
 const clientCommands = new Set(${JSON.stringify(clients)})

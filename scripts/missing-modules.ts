@@ -15,8 +15,7 @@ export interface Build {
 
 /** The one module that loads packages behind the bundler's back. */
 const LOADER = 'src/base/packages.ts'
-const LOADER_CALL =
-  /\b(requireBundledPackage|requireOptionalPackage|findPeerPackages|readBundledFile)\(\s*([^)]*)/g
+const LOADER_CALL = /\b(requireBundledPackage|requireOptionalPackage|findPeerPackages)\(\s*([^)]*)/g
 
 /** Returns a line for each module that a bundle needs and the package does not bring. */
 export function missingModules(build: Build): string[] {
@@ -47,13 +46,7 @@ export function missingModules(build: Build): string[] {
 
 function canLoad(build: Build, loader: string, text: string): boolean {
   const { files, optionalDependencies, peerDependencies } = build
-  const [, name, file] = /^'([^']+)'(?:,\s*'([^']+)')?/.exec(text) ?? []
+  const [, name = ''] = /^'([^']+)'/.exec(text) ?? []
   if (loader === 'requireBundledPackage') return files.includes(`${name}.js`)
-  if (loader === 'readBundledFile') return file !== undefined && files.includes(file)
-  if (loader === 'findPeerPackages') return name !== undefined && peerDependencies.includes(name)
-  // One package for each platform, of which a template gives the start of the name.
-  const prefix = /^`([^$`]+)\$/.exec(text)?.[1]
-  return optionalDependencies.some((each) =>
-    prefix === undefined ? each === name : each.startsWith(prefix),
-  )
+  return (loader === 'findPeerPackages' ? peerDependencies : optionalDependencies).includes(name)
 }

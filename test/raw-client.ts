@@ -118,7 +118,7 @@ export class RawClient {
       const frameBytes = 4 + this.#rest[0]!.readInt32BE(0)
       if (this.#restBytes < frameBytes) break
       const all = this.#rest.length === 1 ? this.#rest[0]! : Buffer.concat(this.#rest)
-      // On Node 24, a short slice keeps 64 KiB alive, which would count as the broker's memory.
+      // A short slice keeps 64 KiB alive, which would count as the broker's memory.
       this.frames.push(ownBytes(all.subarray(4, frameBytes)))
       this.#rest = [all.subarray(frameBytes)]
       this.#restBytes -= frameBytes

@@ -34,7 +34,7 @@ export default defineConfig(({ mode }) => {
       // would take a third of the total time.
       isolate: false,
       // Test files share compiled modules.
-      experimental: { fsModuleCache: true },
+      fsModuleCache: true,
     },
   })
   const patternsOf = (isWanted: (name: string) => boolean) =>

@@ -1,4 +1,4 @@
-# Runs the two commands of the README on each platform, and with each supported version of Node.
+# Runs the two commands of the README on each platform.
 name: README
 on: [push, pull_request]
 permissions:
@@ -9,7 +9,6 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: [20, 22, 24, 26]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     defaults:
@@ -19,7 +18,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: npm ci
       - run: npm test
       - name: npm start, and a record through that broker

@@ -6,18 +6,15 @@ const { appendFileSync, readFileSync, renameSync, watchFile, writeFileSync } = r
 const { basename } = require('node:path')
 const { isMainThread } = require('node:worker_threads')
 
-const MALLINFO = 'arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks keepcost'
-let mallinfo
-
 /** Returns the bytes that malloc has given out, and those that it keeps for later. It needs glibc. */
 function mallocBytes() {
-  if (mallinfo === undefined) {
-    const koffi = require(`@koromix/koffi-linux-${process.arch}`)
-    const fields = Object.fromEntries(MALLINFO.split(' ').map((name) => [name, 'size_t']))
-    mallinfo = koffi.load('libc.so.6').func('mallinfo2', koffi.struct(fields), [])
-  }
-  const { uordblks, hblkhd, fordblks } = mallinfo()
-  return { mallocUsed: uordblks + hblkhd, mallocFree: fordblks }
+  const { cFunctions } = require('../../src/env/node/libc.ts')
+  // On x64, a function returns a large struct through a pointer before its arguments.
+  if (process.arch !== 'x64') return {}
+  const info = new BigUint64Array(10)
+  cFunctions({ mallinfo2: { arguments: ['pointer'] } }).mallinfo2(info)
+  const [, , , , mapped, , , used, free] = Array.from(info, Number)
+  return { mallocUsed: used + mapped, mallocFree: free }
 }
 
 if (isMainThread && process.argv[1]?.endsWith('main.js') && process.cwd().endsWith('node-1')) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { avro } from '../../src/services/schemas/formats/avro.ts'
 import { InvalidSchema, type ParsedSchema } from '../../src/services/schemas/formats/format.ts'
 import { avroPair } from '../../test/unit/services/schemas/arbitrary-avro.ts'
@@ -25,9 +25,10 @@ interface Verdict {
 
 const seed = Number(process.env['OTTLA_TEST_SEED'] ?? 1)
 const numRuns = Number(process.env['OTTLA_TEST_RUNS'] ?? 2_000)
-const pairs = fc
-  .sample(fc.noBias(avroPair), { seed, numRuns })
-  .map(([one, other]) => [JSON.stringify(one), `/* next */ ${JSON.stringify(other)}`] as const)
+const samples = await fc.sample(fc.noBias(avroPair), { seed, numRuns })
+const pairs = samples.map(
+  ([one, other]) => [JSON.stringify(one), `/* next */ ${JSON.stringify(other)}`] as const,
+)
 const program = [
   '-Xmx512m',
   '-XX:TieredStopAtLevel=1',

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Container } from '../../src/cli/compose/container.ts'
 import { readProject } from '../../src/cli/compose/project.ts'
 import { isActive } from '../../src/cli/compose/services.ts'
@@ -154,7 +154,7 @@ function isRefused(sample: Sample): boolean {
 }
 
 /** Compares generated projects. Ottla may accept one that Compose refuses. */
-function compareAll(samples: fc.Arbitrary<Sample>): void {
+async function compareAll(samples: fc.Arbitrary<Sample>): Promise<void> {
   let compared = 0
   const property = fc.property(samples, (sample) => {
     write(sample)
@@ -163,7 +163,7 @@ function compareAll(samples: fc.Arbitrary<Sample>): void {
     compared++
     compare(sample, config)
   })
-  fc.assert(property, { seed, numRuns })
+  await fc.assert(property, { seed, numRuns })
   ok(compared >= numRuns / 3, `Compose accepts only ${compared} of ${numRuns} files`)
 }
 
@@ -211,13 +211,15 @@ const several = <T>(part: fc.Arbitrary<T>) => fc.array(part, { minLength: 1, max
 
 await check('metadata', 'generated references to variables', async () => {
   const quoted = template.map((text) => JSON.stringify(text))
-  compareAll(several(quoted).map((values) => ({ files: withValues(values), variables })))
+  await compareAll(several(quoted).map((values) => ({ files: withValues(values), variables })))
 })
 
 await check('metadata', 'generated numbers', async () => {
   const digits = fc.constantFrom('0', '1', '7', '9', '000', '12345', '_', '.', 'e', 'x', 'o', 'b')
   const number = fc.tuple(fc.constantFrom('', '', '-', '+'), digits, joined(digits, 4))
-  compareAll(several(number.map((it) => it.join(''))).map((all) => ({ files: withValues(all) })))
+  await compareAll(
+    several(number.map((it) => it.join(''))).map((all) => ({ files: withValues(all) })),
+  )
 })
 
 await check('metadata', 'generated commands in one text', async () => {
@@ -229,7 +231,7 @@ await check('metadata', 'generated commands in one text', async () => {
     { arbitrary: inside.map((text) => `'${text}'`), weight: 2 },
     { arbitrary: fc.constantFrom(';', ' && ', '|', '>', '%%(b c)', '`b c`'), weight: 1 },
   )
-  compareAll(
+  await compareAll(
     several(joined(part, 8)).map((commands) => {
       const services = commands.map((command, index) => [`s${index}`, { image: 'a', command }])
       return {
@@ -252,7 +254,7 @@ await check('metadata', 'generated files of variables', async () => {
     .map(([start, key, sign, quote, text, end]) => start + key + sign + quote + text + quote + end)
   const compose = `services: {a: {image: a, env_file: a.env, environment: ["X=%A|%B|%C"]}}`
   const file = joined(line, 6, '\n')
-  compareAll(
+  await compareAll(
     fc.tuple(file, file).map(([usual, own]) => {
       return { files: { 'compose.yaml': compose, '.env': usual, 'a.env': own }, variables }
     }),

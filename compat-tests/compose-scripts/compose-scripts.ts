@@ -51,7 +51,7 @@ await check('admin', 'calls that differ from those of the real tools get a warni
 const seed = Number(process.env['OTTLA_TEST_SEED'] ?? 1)
 const count = Number(process.env['OTTLA_TEST_RUNS'] ?? 150)
 await check('admin', `${count} random scripts of the seed ${seed}`, async () => {
-  for (const script of randomScripts(seed, count)) {
+  for (const script of await randomScripts(seed, count)) {
     const files = { 'setup.sh': script }
     const { topics } = await topicsOfOttla(files)
     deepEqual({ topics, script }, { topics: ofBash(files), script })

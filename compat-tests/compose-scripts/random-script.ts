@@ -1,5 +1,5 @@
 // Makes up scripts that mix the forms of control flow, so that each meets the others.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const PRELUDE = `n=0 v=a list=(x "y" z)
 make() { kafka-topics --create --topic "$1" --partitions "\${2:-1}"; }
@@ -48,9 +48,8 @@ const { block } = fc.letrec<{ block: string; command: string }>((tie) => {
   }
 })
 
-export function randomScripts(seed: number, count: number): string[] {
+export async function randomScripts(seed: number, count: number): Promise<string[]> {
   const script = fc.tuple(fc.constantFrom('', 'set -e', 'set -euo pipefail'), block, block)
-  return fc
-    .sample(script, { seed, numRuns: count })
-    .map((parts) => `${PRELUDE}${parts.join('\n')}\nmake "last-$v-$n"\n`)
+  const samples = await fc.sample(script, { seed, numRuns: count })
+  return samples.map((parts) => `${PRELUDE}${parts.join('\n')}\nmake "last-$v-$n"\n`)
 }

@@ -24,7 +24,7 @@ function copyExample(): string {
 
 export async function checkDriverMap(browser: Browser): Promise<void> {
   const project = copyExample()
-  // kafkajs causes this warning on Node 24, with any broker.
+  // kafkajs causes this warning with any broker.
   const quiet = '--disable-warning=TimeoutNegativeWarning'
   const example = new Command(process.execPath, [quiet, join(project, 'start.js')])
   const page = await browser.newPage()

@@ -1,11 +1,12 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
+import { createRequire } from 'node:module'
 import { type AddressInfo, connect, createServer as createProxy } from 'node:net'
 import { chromium as playwright } from 'playwright-core'
 import { check, print } from '../runner/check.ts'
 import { Command, run } from '../runner/command.ts'
-import { chromium } from '../runner/toolchains.ts'
+import { chromium, cloudEventsSdk } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { until } from '../servers/until.ts'
 import { checkDriverMap } from './driver-map.ts'
@@ -19,7 +20,7 @@ const [allowed, foreign] = [`http://localhost:${port}`, `http://127.0.0.1:${port
 const broker = new Command(process.execPath, [
   ...[ottlaMain, 'serve', '--memory', '--host=127.0.0.1', '--port=0', '--user=ann:secret'],
   ...['--with=http', `--set=ottla.http.allowed.origins=${allowed}`],
-  ...['lines', 'jobs', 'news', 'chat'].map((name) => `--topic=${name}`),
+  ...['lines', 'jobs', 'news', 'chat', 'events'].map((name) => `--topic=${name}`),
 ])
 const ready = await until('the broker is ready', () => /^.*"ready"\}$/m.exec(broker.printed)?.[0])
 const gateway: string = JSON.parse(ready).http
@@ -56,6 +57,26 @@ async function curlStream(path: string, count: number, ...options: string[]) {
 await check('produce', 'curl posts records, also when it offers HTTP/2', async () => {
   equal((await post('lines/records', [1, 2])).stored, 2)
   equal((await post('lines/records', [3], '--http2')).stored, 1)
+})
+
+await check('produce', 'the SDK of CloudEvents posts events, and reads their records', async () => {
+  const { CloudEvent, HTTP, Kafka } = createRequire(`${cloudEventsSdk()}/`)('cloudevents')
+  const attributes = { id: 'e-1', type: 'paid', source: '/shop', city: 'Köln', data: { id: 42 } }
+  for (const mode of ['binary', 'structured']) {
+    const { headers, body } = HTTP[mode](new CloudEvent(attributes))
+    headers.authorization = `Basic ${btoa('ann:secret')}`
+    const response = await fetch(`${gateway}/v1/topics/events/records`, {
+      method: 'POST',
+      headers,
+      body,
+    })
+    equal((await response.json()).stored, 1)
+  }
+  for (const { headers, value } of await curlStream('events/events?from=start', 2)) {
+    const body = JSON.stringify(value)
+    const { id, type, source, city, data } = Kafka.toEvent({ headers, value: body, body })
+    deepEqual({ id, type, source, city, data }, attributes)
+  }
 })
 
 await check('consume', 'curl follows a stream, and resumes it', async () => {

@@ -1,4 +1,4 @@
-import { Zstd } from '@hpcc-js/wasm-zstd'
+import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import kafkajs from 'kafkajs'
 import SnappyCodec from 'kafkajs-snappy'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
@@ -11,14 +11,12 @@ interface Encoded {
   readonly buffer: Buffer
 }
 
-const zstd = await Zstd.load()
-
 CompressionCodecs[CompressionTypes.Snappy] = SnappyCodec
 CompressionCodecs[CompressionTypes.LZ4] = () => ({
   compress: (encoded: Encoded) => Promise.resolve(compressFrameSync(encoded.buffer)),
   decompress: (bytes: Buffer) => Promise.resolve(decompressFrameSync(bytes)),
 })
 CompressionCodecs[CompressionTypes.ZSTD] = () => ({
-  compress: (encoded: Encoded) => Promise.resolve(Buffer.from(zstd.compress(encoded.buffer))),
-  decompress: (bytes: Buffer) => Promise.resolve(Buffer.from(zstd.decompress(bytes))),
+  compress: (encoded: Encoded) => Promise.resolve(zstdCompressSync(encoded.buffer)),
+  decompress: (bytes: Buffer) => Promise.resolve(zstdDecompressSync(bytes)),
 })

@@ -15,7 +15,7 @@ import {
 } from '@bufbuild/protobuf'
 import { protoCamelCase } from '@bufbuild/protobuf/reflect'
 import * as wkt from '@bufbuild/protobuf/wkt'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { protoTokens } from '../../src/services/schemas/formats/proto-text.ts'
 import { protobuf } from '../../src/services/schemas/formats/protobuf.ts'
 import { type ProtoFiles, protoFiles } from '../../test/unit/services/schemas/proto-files.ts'
@@ -82,7 +82,7 @@ const parsed = (schema: string, common: string) => protobuf.parse(schema, refere
 
 function forAll(test: string, body: (files: ProtoFiles) => void): Promise<void> {
   return check('admin', test, async () => {
-    fc.assert(fc.property(protoFiles, body), { seed, numRuns, includeErrorInReport: true })
+    await fc.assert(fc.property(protoFiles, body), { seed, numRuns })
   })
 }
 

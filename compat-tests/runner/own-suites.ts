@@ -53,7 +53,7 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
   'embed/waits': ['tests-embed', 'running-apps'],
   'embed/runners': ['tests-embed', 'runtimes-part'],
   env: ['tests-others', 'sim-broker'],
-  'env/node': ['tests-others', 'disk-kill', 'kafkajs-node20'],
+  'env/node': ['tests-others', 'disk-kill'],
   'env/node/stores': ['tests-others', 'tiered'],
   gateways: ['tests-gateways', 'tests-protocols'],
   'gateways/event-hubs': ['tests-gateways', 'event-hubs-processors'],

@@ -1,5 +1,5 @@
 // The kinds of programs that suites run, and what many of them need.
-import { join } from 'node:path'
+import { delimiter, join } from 'node:path'
 import { sourcesBelow } from '../../test/repository/sources.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { postgresProgram } from '../servers/postgres.ts'
@@ -12,6 +12,7 @@ import {
   compatFolder,
   kafkaTests,
   kafkaVersion,
+  npm12,
   python,
   requireProgram,
   SHORT_LIVED_JVM,
@@ -124,3 +125,9 @@ export function simulationOf(options: string): Program {
 export const FROM_GIT = `folder=$(mktemp -d) && trap 'rm -rf "$folder"' EXIT &&
   compat-tests/install git "$folder" &&
   OTTLA_MAIN=$folder/node_modules/ottla/dist/main.js compat-tests/run --strict confluent`
+
+/** Makes a program, and all that it starts, use npm 12. */
+export const withNpm12 = (program: Program): Program => ({
+  ...program,
+  environment: { ...program.environment, PATH: `${npm12()}${delimiter}${process.env['PATH']}` },
+})

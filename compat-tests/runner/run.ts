@@ -18,7 +18,6 @@ import {
   whyDependenciesAreStale,
 } from './checkout.ts'
 import { readChoice, refuse } from './choice.ts'
-import { runningNode, SHIPPED_NODE } from './node-versions.ts'
 import { hasPassedOn, readResults, record, type SuiteResult, type Tested } from './results.ts'
 import { failure, runSuite } from './run-suite.ts'
 import { fillCores } from './schedule.ts'
@@ -86,7 +85,6 @@ const changedCode = () => (changedSince('HEAD') ?? []).filter(isCode)
 /** A recorded result names its code, so nothing else may have run. */
 function codeToRecord(): Tested {
   if (!isUsualBroker) refuse('--record does not go with KAFKA, NODES or SECURED')
-  if (runningNode() !== SHIPPED_NODE) refuse(`--record needs Node ${SHIPPED_NODE}`)
   const changed = changedCode()
   if (changed.length > 0) refuse(`--record needs these files committed: ${changed.join(', ')}`)
   const problem = whyDependenciesAreStale()

@@ -30,7 +30,6 @@ import { target } from '../servers/server.ts'
 import { kafkaStoreJars } from '../servers/tiered-kafka.ts'
 import { springRepository } from '../spring/toolchain.ts'
 import { seedOfCommit, seedsOfCommit } from './checkout.ts'
-import { onNode } from './node-versions.ts'
 import * as paths from './paths.ts'
 import { below, broker, connect, own } from './paths.ts'
 import {
@@ -52,6 +51,7 @@ import {
   testsOf,
   tool,
   typescript,
+  withNpm12,
   withVariables,
   withWords,
 } from './programs.ts'
@@ -61,6 +61,7 @@ import {
   avroJars,
   chromium,
   clientJars,
+  cloudEventsSdk,
   compatFolder,
   goProgram,
   helm,
@@ -947,7 +948,7 @@ const release: readonly Row[] = [
     name: 'http',
     what: 'the HTTP gateway with curl and Chromium, and the driver map',
     paths: ['src/gateways/http/', 'src/http/', 'examples/driver-map/', ...own('http/')],
-    needs: [ottla, tool('curl'), chromium],
+    needs: [ottla, tool('curl'), chromium, cloudEventsSdk],
     program: () => typescript('http/http.ts'),
   },
   kinesis('js', 'the AWS SDK for JavaScript'),
@@ -1210,50 +1211,21 @@ const search: readonly Row[] = [
 /** These are for a change to a dependency, the bundle, `src/env/node` or the chart. */
 const platform: readonly Row[] = [
   RUNTIMES,
-  ...([20, 22, 24] as const).map((major) =>
-    variant(`codecs-node${major}`, CODECS, `on Node ${major}`, paths.CODECS, onNode(major)),
-  ),
-  ...([20, 24] as const).flatMap((major): Row[] => [
-    variant(
-      `kafkajs-node${major}`,
-      KAFKAJS,
-      `on Node ${major}`,
-      ['src/env/node/', ...paths.PACKAGE, ...own('kafkajs/')],
-      onNode(major),
-    ),
-    {
-      name: `npm-test-node${major}`,
-      what: `npm test on Node ${major}`,
-      paths: [...paths.PACKAGE, 'src/env/node/', 'test/native/', 'test/vitest.config.ts'],
-      runs: 'on fixed ports',
-      program: () => onNode(major)(npmTest('test')),
-    },
-  ]),
   variant(
     'from-git-npm12',
     RUNTIMES,
     'npm 12 from git',
     [...paths.PACKAGE, ...own('runtimes/')],
     withWords('^from git: npm'),
-    onNode(26),
-  ),
-  ...([20, 24] as const).map((major) =>
-    variant(
-      `runtimes-node${major}`,
-      RUNTIMES,
-      `npm and Node ${major}`,
-      paths.RUNTIMES,
-      WITH_NPM,
-      onNode(major),
-    ),
+    withNpm12,
   ),
   variant(
     'runtimes-npm12',
     RUNTIMES,
-    'npm 12 and Vitest 5',
+    'npm 12',
     [...paths.RUNTIMES, 'README.md'],
     WITH_NPM,
-    onNode(26),
+    withNpm12,
   ),
   {
     name: 'go-vet',

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { stepsOf } from '../../test/docs/steps.ts'
 import { pack } from '../../test/package/pack.ts'
 import { check, print } from '../runner/check.ts'
-import { compatFolder, npmSetting } from '../runner/toolchains.ts'
+import { compatFolder, nodeOf, npmSetting } from '../runner/toolchains.ts'
 import * as commands from './commands.ts'
 import { fromGit } from './from-git.ts'
 import {
@@ -37,7 +37,7 @@ async function install(installer: Installer): Promise<Project> {
   const dependencies = {
     ottla: `file:${archive}`,
     kafkajs: '2.2.4',
-    '@duckdb/node-api': manifest.peerDependencies['@duckdb/node-api'],
+    '@duckdb/node-api': manifest.devDependencies['@duckdb/node-api'],
     ...([NPM, PLUG_N_PLAY].includes(installer) && TEST_RUNNERS),
   }
   const project = new Project(join(work, installer.name), installer, { dependencies })
@@ -109,6 +109,11 @@ await checkDeno()
 const bunTest: Words = [tool('bun'), 'test', '--no-install', '--timeout=120000', './bun.test.mjs']
 await checkIn(BUN, 'bun test', (project) => project.run(bunTest))
 await checkIn(NPM, "the README's test", runTestOfReadme)
+await checkIn(NPM, 'an older Node is refused', async (project) => {
+  for (const words of [['node_modules/.bin/ottla'], ['program.mjs']]) {
+    await assert.rejects(project.run([nodeOf('22.24.0'), ...words]), /Ottla needs Node 26/)
+  }
+})
 await checkTestRunners(NPM, POOLS, ENVIRONMENTS)
 await checkTestRunners(PLUG_N_PLAY, ['forks'], ['node'])
 for (const [name, use] of Object.entries(fromGit)) {

@@ -7,21 +7,20 @@ import { installOnce, quietNpm, ToolchainMissing } from '../runner/toolchains.ts
 const TOOLS = {
   yarn: ['@yarnpkg/cli-dist', '4.19.0', 'bin/yarn.js'],
   'yarn-classic': ['yarn', '1.22.22', 'bin/yarn.js'],
-  pnpm: ['@pnpm/exe.linux-x64', '12.31.0', 'pnpm'],
+  pnpm: ['@pnpm/exe.linux-x64', '12.32.0', 'pnpm'],
   bun: ['@oven/bun-linux-x64', '1.5.0', 'bin/bun'],
-  deno: ['@deno/linux-x64-glibc', '2.9.6', 'deno'],
+  deno: ['@deno/linux-x64-glibc', '2.9.11', 'deno'],
 } as const
 
-/** The test runners and their environments, in the last versions that run on this Node. */
+/** The test runners and their environments. */
 export const TEST_RUNNERS = {
   jest: '30.5.2',
   'jest-environment-jsdom': '30.5.2',
-  vitest: '4.1.12',
-  vite: '7.3.8',
-  jsdom: '26.1.0',
-  'happy-dom': '21.0.4',
+  vitest: '5.1.2',
+  vite: '8.4.6',
+  jsdom: '31.3.0',
+  'happy-dom': '21.1.2',
   '@edge-runtime/vm': '5.0.0',
-  ...(Number.parseInt(process.versions.node, 10) >= 22 && { vitest: '5.1.2', vite: '8.4.6' }),
 }
 
 /** Returns the path of a tool's program, which it installs on first use. */

@@ -1,5 +1,5 @@
 /** Random records and configs. They leave out most of the differences that `EXAMPLES` has. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { unscaledBytes } from '../../src/services/connect/data/decimals.ts'
 import {
   DATE,

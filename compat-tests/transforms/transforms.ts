@@ -2,7 +2,7 @@
 // OTTLA_TEST_SEED chooses other random cases, and OTTLA_TEST_RUNS says how many of each kind.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   exactText,
   isExactObject,
@@ -89,9 +89,9 @@ const examples = EXAMPLES.map(([type, config, value]) => ({
   config: configOf({ type, ...config }),
   record: recordOf(value),
 }))
-const groups = Object.entries(RANDOM).map(([name, cases]) => ({
+const groups = await Array.fromAsync(Object.entries(RANDOM), async ([name, cases]) => ({
   name,
-  cases: fc.sample(cases, { seed, numRuns }),
+  cases: await fc.sample(cases, { seed, numRuns }),
 }))
 const input = [...examples, ...groups.flatMap(({ cases }) => cases)]
   .map(({ config, record }) =>

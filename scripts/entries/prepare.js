@@ -37,6 +37,7 @@ function hasTools() {
 
 /** Returns the reason if there can be no build. */
 function prepare(root, variables) {
+  require('./node-version.js')
   const { npm_config_global, npm_config_location, npm_config_install_links, NODE_ENV } = variables
   // The packed package has no sources.
   if (!existsSync(join(root, 'src'))) {

@@ -119,7 +119,7 @@ export class BigBuffers {
     }
     this.#users.delete(memory)
     if (this.#adopted.has(memory)) {
-      free(memory as ArrayBuffer)
+      if ('transfer' in memory) memory.transfer(0)
       return
     }
     const { byteLength } = memory
@@ -139,17 +139,6 @@ export class BigBuffers {
   releaseAll(chunks: readonly MaybePooled[]): void {
     for (const chunk of chunks) this.release(chunk)
   }
-}
-
-let closedPort: InstanceType<typeof MessageChannel>['port1'] | undefined
-
-/** Frees memory by moving it into a message that is dropped. Node 20 has no `transfer` for that. */
-function free(memory: ArrayBuffer): void {
-  if (closedPort === undefined) {
-    closedPort = new MessageChannel().port1
-    closedPort.close()
-  }
-  closedPort.postMessage(undefined, [memory])
 }
 
 function sizeClassOf(sizeBytes: number): number {

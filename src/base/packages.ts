@@ -1,5 +1,4 @@
 import { createRequire } from 'node:module'
-import { dirname, join } from 'node:path'
 
 // Loads packages synchronously, on first use. The bundler cannot follow these calls, so the build
 // reads their arguments and fails if the published package would lack what one names. No other
@@ -16,23 +15,12 @@ export function requireBundledPackage(name: string): unknown {
   return load(isBundled ? `./${name}.js` : name)
 }
 
-/**
- * Reads a file that lies beside the main file of a package, and that the build copies to the
- * bundles.
- */
-export function readBundledFile(name: string, file: string): Buffer {
-  const path = isBundled ? load.resolve(`./${file}`) : join(dirname(load.resolve(name)), file)
-  // The file is part of the program, so it is not read through `Env`.
-  const { readFileSync }: { readFileSync(path: string): Buffer } = load('node:fs')
-  return readFileSync(path)
-}
-
 /** Loads Node's module for the heap, which would slow the start if it were imported. */
 export function requireV8(): typeof import('node:v8') {
   return load('node:v8')
 }
 
-/** Returns a worker script's path. Node cannot run the sources, so they use the last build. */
+/** Returns a worker script's path. The sources use that of the last build. */
 export function bundledScript(file: string): string {
   return load.resolve(isBundled ? `./${file}` : `../../dist/${file}`)
 }

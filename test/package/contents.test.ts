@@ -20,7 +20,7 @@ import { root } from '../repository/sources.ts'
 import { S3Server } from '../s3-server.ts'
 import { INSTALLS, Project, TIMEOUT_MS } from './project.ts'
 
-const MAX_INSTALLED_BYTES = 25_000_000
+const MAX_INSTALLED_BYTES = 20_000_000
 
 describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, ({ flags }) => {
   const project = new Project(flags)
@@ -296,12 +296,13 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
         'main.js',
         'load.js',
         'realm.js',
+        'node-version.js',
         'first-port.js',
         'runner-jest.js',
         'services-process.js',
       ],
       ...['broker-process.js', 'http-thread.js', 'watchdog-thread.js'],
-      ...['cleaner-thread.js', 'checker-thread.js', 'snappyjs.js', 'fzstd.js', 'zstd.wasm'],
+      ...['cleaner-thread.js', 'checker-thread.js', 'snappyjs.js'],
       ...Object.values<{ default?: string }>(exports).map((each) =>
         each.default?.split('/').at(-1),
       ),
@@ -344,7 +345,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     )
   })
 
-  it('is smaller than 25 MB, and has no link into the checkout', () => {
+  it('is smaller than 20 MB, and has no link into the checkout', () => {
     const modules = project.path('node_modules')
     const entries = readdirSync(modules, { recursive: true, withFileTypes: true })
     const links = entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name)
@@ -364,13 +365,15 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     const names: string[] = []
     for (const { name, version, purl } of components) {
       names.push(name)
-      const paths = Object.keys(packages).filter((it) => it.endsWith(`node_modules/${name}`))
+      const paths = Object.keys(packages).filter(
+        (it) => it.endsWith(`node_modules/${name}`) || packages[it].name === name,
+      )
       expect(paths.map((it) => packages[it].version)).toContain(version)
       expect(decodeURIComponent(purl)).toBe(`pkg:npm/${name}@${version}`)
       expect(licenses).toContain(`${name} ${version}\n`)
     }
-    // Of the main bundle, of one apart, of the worker, of the page, and the file that is copied.
-    const expected = ['pino', 'node-forge', '@bufbuild/protobuf', 'preact', '@bokuweb/zstd-wasm']
+    // Of the main bundle, of one apart, of the worker, and of the page.
+    const expected = ['pino', 'node-forge', '@bufbuild/protobuf', 'preact']
     expect(names).toEqual(expect.arrayContaining(expected))
   })
 })

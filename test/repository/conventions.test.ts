@@ -217,6 +217,11 @@ describe('the repository', () => {
     expect([...top].filter((name) => !name.startsWith('.') && !allowed.has(name))).toEqual([])
   })
 
+  it('awaits each property of fast-check, which could not fail otherwise', () => {
+    const tests = [...sourcesBelow('test'), ...sourcesBelow('compat-tests')]
+    expect(offences(tests, /(?<!await |return |=> )\bfc\.assert\(/, withoutComments)).toEqual([])
+  })
+
   it('has a lock file without download addresses', () => {
     const lock = readFileSync(join(root, 'package-lock.json'), 'utf8')
     expect(lock).not.toMatch(/"resolved": *"http/)

@@ -128,14 +128,14 @@ export const networkKeys = {
     scope: 'node',
     default: 100 * KIB,
     min: -1,
-    doc: "Half of the most bytes that wait in the kernel to be sent to one client. Bytes in flight do not count. With 102400, which is also in Kafka's sample configuration, the limit follows from ottla.memory.bytes and the number of busy connections, and from 2 GiB on there is none. -1 for no limit. Needs Linux and the optional package koffi.",
+    doc: "Half of the most bytes that wait in the kernel to be sent to one client. Bytes in flight do not count. With 102400, which is also in Kafka's sample configuration, the limit follows from ottla.memory.bytes and the number of busy connections, and from 2 GiB on there is none. -1 for no limit. Needs Linux.",
   },
   'socket.receive.buffer.bytes': {
     type: 'int',
     scope: 'node',
     default: 100 * KIB,
     min: -1,
-    doc: 'SO_RCVBUF of the socket of a busy client, at least 65536. With more than net.core.rmem_max, or -1, the kernel decides. With 102400 it does so too, but below 2 GiB only until all these buffers take 5 % of ottla.memory.bytes. Needs Linux and the optional package koffi.',
+    doc: 'SO_RCVBUF of the socket of a busy client, at least 65536. With more than net.core.rmem_max, or -1, the kernel decides. With 102400 it does so too, but below 2 GiB only until all these buffers take 5 % of ottla.memory.bytes. Needs Linux.',
   },
   'socket.listen.backlog.size': {
     type: 'int',

@@ -170,7 +170,12 @@ export class OttlaContainer extends GenericContainer {
 
   async #removeUnstarted(): Promise<void> {
     const { container } = await getContainerRuntimeClient()
-    await container.remove(container.getById(this.#containerId), { removeVolumes: true })
+    try {
+      await container.remove(container.getById(this.#containerId), { removeVolumes: true })
+    } catch (error) {
+      // Testcontainers 12.2 has removed it itself.
+      if (Object(error).statusCode !== 404) throw error
+    }
   }
 }
 

@@ -14,7 +14,8 @@ import { type BrokerMatchers, matchers } from './matchers.ts'
 import { finishMatchers } from './unawaited.ts'
 
 declare module 'vitest' {
-  interface Matchers<T> extends BrokerMatchers {}
+  // Without type parameters, since Vitest 4 and 5 have different ones.
+  interface Matchers extends BrokerMatchers {}
 }
 
 expect.extend(matchers)

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { once } from '../../base/once.ts'
 import type { ReceiveBuffer } from '../socket.ts'
-import { type Koffi, loadKoffi } from './koffi.ts'
+import { addressOf, cFunctions, intAt } from './libc.ts'
 
-/** System calls that Node does not offer. They are called through koffi, an optional package. */
+/** System calls that Node does not offer. */
 export interface SystemCalls {
   /**
    * sendfile(2): copies up to `count` bytes from a file to a socket within the kernel. Returns how
@@ -25,6 +25,15 @@ export interface SystemCalls {
   /** Reports whether the page cache has this part of a file. */
   isCached(file: number, position: number, length: number): boolean
 }
+
+const FUNCTIONS = {
+  __errno_location: { return: 'pointer' },
+  sendfile: { return: 'i64', arguments: ['i32', 'i32', 'pointer', 'u64'] },
+  send: { return: 'i64', arguments: ['i32', 'pointer', 'u64', 'i32'] },
+  preadv2: { return: 'i64', arguments: ['i32', 'pointer', 'i32', 'i64', 'i32'] },
+  setsockopt: { return: 'i32', arguments: ['i32', 'i32', 'i32', 'pointer', 'i32'] },
+  getsockopt: { return: 'i32', arguments: ['i32', 'i32', 'i32', 'pointer', 'pointer'] },
+} as const
 
 /** Flag of preadv2(2): fail instead of waiting for the device. */
 const RWF_NOWAIT = 8
@@ -55,60 +64,44 @@ const maxReceiveOption = once(() => {
 
 let loaded: SystemCalls | 'unavailable' | undefined
 
-/**
- * Returns false if this system is known to lack the calls. Does not load koffi, which takes 3 MB of
- * memory and 10 ms.
- */
+/** Returns false if this system is known to lack the calls. Does not load them. */
 export function maySendFiles(): boolean {
   return process.platform === 'linux' && loaded !== 'unavailable'
 }
 
-/** Returns the calls, or undefined if the system lacks them. The first call loads koffi. */
+/** Returns the calls, or undefined if the system lacks them. */
 export function systemCalls(): SystemCalls | undefined {
   loaded ??= load() ?? 'unavailable'
   return loaded === 'unavailable' ? undefined : loaded
 }
 
 function load(): SystemCalls | undefined {
-  // On 32-bit systems, the calls have other names.
-  const has64Bits = process.arch !== 'arm' && process.arch !== 'ia32'
-  const koffi = maySendFiles() && has64Bits ? loadKoffi() : undefined
-  if (koffi === undefined) return undefined
-  try {
-    return callsThrough(koffi)
-  } catch {
-    // A call is missing, for example because the C library is too old for preadv2.
-    return undefined
-  }
-}
-
-function callsThrough(koffi: Koffi): SystemCalls | undefined {
-  const library = koffi.load(null)
-  const iovec = koffi.struct({ iov_base: 'void *', iov_len: 'size_t' })
-  const parameters = ['int', koffi.pointer(iovec), 'int', 'int64_t', 'int']
-  const sendfile = library.func('sendfile', 'int64_t', ['int', 'int', 'int64_t *', 'size_t'])
+  const libc = maySendFiles() ? cFunctions(FUNCTIONS) : undefined
+  if (libc === undefined) return undefined
+  const { sendfile, send, preadv2, setsockopt, getsockopt } = libc
+  const errno = libc.__errno_location()
   // This probe must fail with EBADF. Any other error means that a sandbox forbids sendfile.
-  sendfile(-1, -1, null, 0)
-  if (koffi.errno() !== constants.errno.EBADF) return undefined
-  const send = library.func('send', 'int64_t', ['int', 'void *', 'size_t', 'int'])
+  sendfile(-1, -1, null, 0n)
+  if (intAt(errno) !== constants.errno.EBADF) return undefined
   const sendFlags = MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE
-  const preadv2 = library.func('preadv2', 'int64_t', parameters)
-  const setsockopt = library.func('setsockopt', 'int', ['int', 'int', 'int', 'void *', 'int'])
-  const getsockopt = library.func('getsockopt', 'int', ['int', 'int', 'int', 'void *', 'void *'])
   const option = new Int32Array(1)
   const optionBytes = Int32Array.of(option.byteLength)
   const setOption = (socket: number, level: number, name: number, value: number) => {
     option[0] = value
     setsockopt(socket, level, name, option, option.byteLength)
   }
-  const byte = Buffer.alloc(1)
-  const target = koffi.alloc(iovec, 1)
-  koffi.encode(target, iovec, { iov_base: byte, iov_len: byte.length })
+  // A struct iovec, which points to the one byte after it.
+  const target = BigUint64Array.of(0n, 1n, 0n)
+  target[0] = addressOf(target.subarray(2))
   const hasByte = (file: number, position: number) =>
-    preadv2(file, target, 1, position, RWF_NOWAIT) === byte.length
+    preadv2(file, target, 1, BigInt(position), RWF_NOWAIT) === 1n
+  const offset = new BigInt64Array(1)
   return {
-    sendFile: (socket, file, position, count) => Number(sendfile(socket, file, [position], count)),
-    sendBefore: (socket, bytes) => Number(send(socket, bytes, bytes.length, sendFlags)),
+    sendFile: (socket, file, position, count) => {
+      offset[0] = BigInt(position)
+      return Number(sendfile(socket, file, offset, BigInt(count)))
+    },
+    sendBefore: (socket, bytes) => Number(send(socket, bytes, BigInt(bytes.length), sendFlags)),
     acknowledge: (socket) => setOption(socket, IPPROTO_TCP, TCP_QUICKACK, ONCE),
     limitUnsent: (socket, bytes) => setOption(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes),
     receiveBuffer: (socket) =>
@@ -116,7 +109,7 @@ function callsThrough(koffi: Koffi): SystemCalls | undefined {
         ? { bytes: option[0]!, maxSetBytes: 2 * maxReceiveOption() }
         : undefined,
     // Linux doubles the value.
-    setReceiveBuffer: (socket, bytes) => setOption(socket, SOL_SOCKET, SO_RCVBUF, bytes / 2),
+    setReceiveBuffer: (socket, bytes) => setOption(socket, SOL_SOCKET, SO_RCVBUF, bytes >>> 1),
     isCached: (file, position, length) => {
       const end = position + length
       for (let at = position; at < end; at += SAMPLE_BYTES) if (!hasByte(file, at)) return false

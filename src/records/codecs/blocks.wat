@@ -3,7 +3,7 @@
 ;;
 ;; Each decodes [$at, $end) to [$out, $limit), and returns the end of the output, or -1. Copies go
 ;; in steps of 16 bytes, and may read and write 32 bytes beyond their end. They are written out
-;; each time because V8 does not inline calls in Node 20.
+;; each time to save a call.
 (module
   (memory (export "memory") 256 256)
 

@@ -24,7 +24,6 @@ const MAGIC = 0xfd2fb528
 const SKIPPABLE_MAGIC = 0x184d2a50
 const MAX_BLOCK_BYTES = 128 * 1024
 
-const BLOCK_STORED = 0
 const BLOCK_REPEATED = 1
 const BLOCK_COMPRESSED = 2
 
@@ -101,39 +100,4 @@ export function windowBytesOf(bytes: Buffer, { windowAt, contentBytes = 0 }: Zst
   if (windowAt === undefined) return contentBytes
   const window = bytes.readUInt8(windowAt)
   return 1024 * 2 ** (window >> 3) * (1 + (window & 7) / 8)
-}
-
-/**
- * Returns a copy of the frame with a window no larger than its content can be. The format allows
- * windows of up to 3.75 TB, which the decompressor would try to allocate.
- */
-export function withWindow(bytes: Buffer, frame: ZstdFrame, decompressedBound: number): Buffer {
-  const copy = Buffer.from(bytes.subarray(frame.start, frame.end))
-  if (frame.windowAt === undefined) return copy
-  let exponent = 0
-  while (exponent < 31 && 1024 * 2 ** exponent < decompressedBound) exponent++
-  const at = frame.windowAt - frame.start
-  const requested = copy.readUInt8(at)
-  copy.writeUInt8(Math.min(requested, exponent << 3), at)
-  return copy
-}
-
-/** Returns a valid frame with the uncompressed data. */
-export function storedZstdFrame(bytes: Buffer): Buffer {
-  const header = Buffer.alloc(9)
-  header.writeUInt32LE(MAGIC)
-  // The descriptor says that there is a single segment, and a content size of four bytes.
-  header.writeUInt8(0xa0, 4)
-  header.writeUInt32LE(bytes.length, 5)
-  const parts: Buffer[] = [header]
-  let at = 0
-  do {
-    const block = bytes.subarray(at, at + MAX_BLOCK_BYTES)
-    at += block.length
-    const blockHeader = Buffer.allocUnsafe(3)
-    const last = at === bytes.length ? 1 : 0
-    blockHeader.writeUIntLE(last | (BLOCK_STORED << 1) | (block.length << 3), 0, 3)
-    parts.push(blockHeader, block)
-  } while (at < bytes.length)
-  return Buffer.concat(parts)
 }

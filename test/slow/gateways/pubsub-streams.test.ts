@@ -8,7 +8,7 @@ const { url, streaming, warned } = await scriptedPort()
 
 it('refuses a stream beyond the limit, and serves other calls on its connection', async () => {
   streaming.mockImplementation((_, __, call) => new Promise((end) => call.onAbort(end)))
-  // With its default of 10 MB, Node 24 resets these streams itself.
+  // With its default of 10 MB, Node resets these streams itself.
   const session = http2.connect(url, { maxSessionMemory: 256 })
   onTestFinished(() => session.destroy())
   await once(session, 'remoteSettings')

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parseExactJson } from '../../../src/base/json/exact-json.ts'
 import { isJson } from '../../../src/base/json/is-json.ts'
@@ -16,9 +16,9 @@ const withNames = (count: number, length: number) =>
   `{${Array.from({ length: count }, (_, at) => `"${`${at}`.padStart(length)}" : 0`).join()},"id":1}`
 
 describe('JSON from outside', () => {
-  it('has its values counted exactly, whatever its strings hold', () => {
+  it('has its values counted exactly, whatever its strings hold', async () => {
     const stringUnit = fc.constantFrom(...'"\\,:[]{}a ')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue({ stringUnit }), fc.nat(1), (value, indent) => {
         const text = JSON.stringify(value, null, indent)
         expect(parseJson(text, valuesIn(value))).toEqual(JSON.parse(text))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { exactText, parseExactJson } from '../../../src/base/json/exact-json.ts'
 import { JsonSplitter, type Span } from '../../../src/base/json/json-splitter.ts'
@@ -72,22 +72,22 @@ const READERS: Record<string, (text: string) => string | undefined> = {
 it.each(Object.entries(READERS))(
   '%s reads what JSON.parse does, and nothing else',
   { tags: 'system' },
-  (_, read) => {
+  async (_, read) => {
     const check = (text: string) => {
       const json = read(text)
       expect(json && JSON.parse(json)).toEqual(unless(SyntaxError, () => JSON.parse(text)))
     }
-    fc.assert(fc.property(fc.oneof(valid, mutated, mutated), check), { numRuns: 1_000 })
+    await fc.assert(fc.property(fc.oneof(valid, mutated, mutated), check), { numRuns: 1_000 })
   },
 )
 
-it('membersOf and elementsOf find the parts that JSON.parse does', () => {
+it('membersOf and elementsOf find the parts that JSON.parse does', async () => {
   const check = (text: string) => {
     const members = [...membersOf(text)!].map(([name, json]) => [name, JSON.parse(json)])
     expect(Object.fromEntries(members)).toEqual(JSON.parse(text))
     expect(elementsOf(` [${text} ,\n1.10,${text}]`)).toEqual([text, '1.10', text])
   }
-  fc.assert(fc.property(valid, check))
+  await fc.assert(fc.property(valid, check))
 })
 
 it('the values of arrays and lines are found, wherever a step or a chunk ends', async () => {
@@ -103,7 +103,7 @@ it('the values of arrays and lines are found, wherever a step or a chunk ends', 
     expect(await streamed(array, true, step)).toEqual(expected)
     expect(await streamed(lines, false, step)).toEqual(expected)
   }
-  await fc.assert(fc.asyncProperty(texts, fc.integer({ min: 1, max: 50 }), check))
+  await fc.assert(fc.property(texts, fc.integer({ min: 1, max: 50 }), check))
 })
 
 it('records may have byte order marks between them, and a comma behind the last', () => {

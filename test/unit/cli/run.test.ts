@@ -201,7 +201,7 @@ describe('what --like has refused', () => {
         kafka.consumer({ groupId: 'billing' }).subscribe({ topic: 'refunds' }),
         kafka.admin().createTopics({ topics: [{ topic: 'small', configEntries }] }),
       ]).then(() => process.exit(${code}))`
-    // Node 24 warns of a negative timeout in kafkajs.
+    // Node warns of a negative timeout in kafkajs.
     const program = [process.execPath, '--no-warnings', '-e', script]
     return started(['run', ...options.split(' '), '--', ...program], {}).end()
   }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   addedBy,
@@ -72,8 +72,8 @@ function striped(count: number, width: number, factor: number, sizeOf = (_: numb
 const anyCluster = fc.oneof(clusters([null], 500 * MB), clusters(['x', 'y', 'z'], 500 * MB))
 
 describe('a rebalance', () => {
-  it('evens out replicas with the least number of copies', () => {
-    fc.assert(
+  it('evens out replicas with the least number of copies', async () => {
+    await fc.assert(
       fc.property(clusters([null]), (cluster) => {
         const counts = replicasOf(cluster).sort((left, right) => right - left)
         const total = counts.reduce((sum, count) => sum + count, 0)
@@ -85,8 +85,8 @@ describe('a rebalance', () => {
     )
   })
 
-  it('keeps the number of replicas, in as many racks as there can be, and evens out each rack', () => {
-    fc.assert(
+  it('keeps the number of replicas, in as many racks as there can be, and evens out each rack', async () => {
+    await fc.assert(
       fc.property(anyCluster, (cluster) => {
         const result = planned(cluster)
         const rackCount = racksOf(
@@ -105,8 +105,8 @@ describe('a rebalance', () => {
     )
   })
 
-  it('leaves nothing for a second one, and does not depend on the order of its input', () => {
-    fc.assert(
+  it('leaves nothing for a second one, and does not depend on the order of its input', async () => {
+    await fc.assert(
       fc.property(anyCluster, (cluster) => {
         const { nodes, partitions } = cluster
         expect(plan(nodes, planned(cluster).partitions)).toEqual([])
@@ -115,9 +115,9 @@ describe('a rebalance', () => {
     )
   })
 
-  it('evens out the leaders of partitions with the same number of replicas', () => {
+  it('evens out the leaders of partitions with the same number of replicas', async () => {
     const sizes = fc.tuple(fc.nat(80), fc.integer({ min: 1, max: 3 }), fc.nat(3), fc.nat(3))
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, ([count, factor, more, added]) => {
         const nodes = nodesIn(Array(factor + more + added).fill(null))
         const partitions = striped(count, factor + more, factor).map((each) => ({
@@ -166,8 +166,8 @@ describe('a rebalance', () => {
 })
 
 describe('a drain', () => {
-  it('replaces the replicas of the node and no others, in new racks where there are any', () => {
-    fc.assert(
+  it('replaces the replicas of the node and no others, in new racks where there are any', async () => {
+    await fc.assert(
       fc.property(anyCluster, (cluster) => {
         const left = cluster.nodes.slice(1).map(({ id }) => id)
         for (const [at, { replicas }] of planned(cluster, [0]).partitions.entries()) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { atOnce, STEP_LENGTH, type Steps } from '../../../src/base/steps.ts'
 import type { HttpRequest } from '../../../src/env/env.ts'
@@ -36,10 +36,10 @@ describe('one large record', () => {
     expect(pausesOf(recordsOf(body, query)) - checking).toBeGreaterThanOrEqual(14)
   })
 
-  it('is cut and compacted in the same way wherever a step ends', () => {
+  it('is cut and compacted in the same way wherever a step ends', async () => {
     const string = fc.string({ unit: fc.constantFrom('"', '\\', ' ', ',', ']', 'a') })
     const values = fc.array(fc.oneof(string, fc.array(string)), { minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(values, fc.nat(40), (tail, shift) => {
         const all = [' '.repeat(STEP_LENGTH - shift), ...tail]
         const json = JSON.stringify(all, null, 1)
@@ -59,7 +59,7 @@ describe('one large record', () => {
 it('a body is whole, however it is cut', async () => {
   const chunks = fc.array(fc.uint8Array().map((bytes) => Buffer.from(bytes)))
   await fc.assert(
-    fc.asyncProperty(chunks, fc.boolean(), async (body, isAnnounced) => {
+    fc.property(chunks, fc.boolean(), async (body, isAnnounced) => {
       const whole = Buffer.concat(body)
       const headers = isAnnounced ? { 'content-length': String(whole.length) } : {}
       expect(await readBody(requestWith(headers, { body }), whole.length)).toEqual(whole)

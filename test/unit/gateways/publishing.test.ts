@@ -1,12 +1,12 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { gzipSync } from 'node:zlib'
-import { CloudEvent, HTTP, Kafka as KafkaBinding } from 'cloudevents'
 import { Kafka, type KafkaMessage, logLevel, Partitioners } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { withoutSecurity } from '../../../src/http/listener-security.ts'
 import { RequestBodies } from '../../../src/http/request-bodies.ts'
 import { connected } from '../../connected.ts'
+import { eventOf, MODES, messageOf } from './cloud-events.ts'
 import { startGateway, type TestGateway } from './gateway.ts'
 import { expectDescribed } from './openapi.ts'
 
@@ -301,7 +301,8 @@ describe('a record', () => {
 })
 
 describe('a CloudEvent', () => {
-  const attributes = {
+  const event = {
+    specversion: '1.0',
     id: 'e-1',
     type: 'order.placed',
     source: '/shops/1',
@@ -312,29 +313,24 @@ describe('a CloudEvent', () => {
     trace: 'abc',
     data: { total: 12 },
   }
-  const event = new CloudEvent(attributes)
 
   async function eventsIn(topic: string) {
     return (await gateway.broker.records(topic)).map((record) => {
       const headers = Object.fromEntries(record.headers.map(({ key, value }) => [key, `${value}`]))
-      const value = record.text()
-      return KafkaBinding.toEvent({ headers, key: `${record.key}`, value, body: value } as never)
+      return eventOf(headers, record.text(), 'ce_')
     })
   }
 
-  it.each(['binary', 'structured'] as const)(
-    'is read by the Kafka binding from %s mode',
-    async (mode) => {
-      const topic = await gateway.topic()
-      const { headers, body } = HTTP[mode](event)
-      await post(topic, body, undefined, '', headers)
-      expect(await eventsIn(topic)).toMatchObject([attributes])
-    },
-  )
+  it.each(MODES)('is stored in the Kafka binding from %s mode', async (mode) => {
+    const topic = await gateway.topic()
+    const { headers, body } = messageOf(event, mode, 'ce-')
+    await post(topic, body, undefined, '', headers)
+    expect(await eventsIn(topic)).toMatchObject([event])
+  })
 
   it('is one record of a batch', async () => {
     const topic = await gateway.topic()
-    await post(topic, [event, event.cloneWith({ id: 'e-2' })], 'application/cloudevents-batch+json')
+    await post(topic, [event, { ...event, id: 'e-2' }], 'application/cloudevents-batch+json')
     expect(await eventsIn(topic)).toMatchObject(
       ['e-1', 'e-2'].map((id) => ({ id, partitionkey: 'customer-7', data: { total: 12 } })),
     )
@@ -342,7 +338,10 @@ describe('a CloudEvent', () => {
 
   it('has its headers decoded, and its data in one record', async () => {
     const topic = await gateway.topic()
-    const headers = { ...HTTP.binary(event).headers, 'ce-subject': 'K%C3%B6ln%20%22x%22' }
+    const headers = {
+      ...messageOf(event, 'binary', 'ce-').headers,
+      'ce-subject': 'K%C3%B6ln%20%22x%22',
+    }
     await post(topic, '[1,2]', undefined, '', headers)
     expect(await eventsIn(topic)).toMatchObject([{ subject: 'Köln "x"', data: [1, 2] }])
   })

@@ -1,4 +1,3 @@
-import { CloudEvent, HTTP, Kafka as KafkaBinding } from 'cloudevents'
 import { Kafka, logLevel, type Message, Partitioners, type Producer } from 'kafkajs'
 import { Webhook } from 'standardwebhooks'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
@@ -13,6 +12,7 @@ import {
 import { type Answer, type Received, type Receiver, startReceiver } from '../../receiver.ts'
 import { tool } from '../cli/tools/tool-run.ts'
 import { type LogLine, recordingLogger } from '../recording-logger.ts'
+import { eventOf, MODES, messageOf } from './cloud-events.ts'
 import { startGateway, type TestGateway } from './gateway.ts'
 
 const SECRET = `whsec_${Buffer.alloc(24, 7).toString('base64')}`
@@ -120,43 +120,37 @@ describe('the headers of a user', () => {
 })
 
 describe('a stored CloudEvent', () => {
-  const event = new CloudEvent({
+  const event = {
+    specversion: '1.0',
+    id: 'e-1',
+    time: '2024-05-01T12:00:00.000Z',
     source: '/shop',
     type: 'paid',
     tenant: 'a',
     datacontenttype: 'application/json',
     data: { id: 42 },
-  })
-  // Without the headers that the SDK leaves undefined.
-  const asRecord = (mode: 'binary' | 'structured') =>
-    JSON.parse(JSON.stringify(KafkaBinding[mode](event)))
+  }
 
-  it.each(['binary', 'structured'] as const)(
-    'arrives as one in %s mode, if wanted',
-    async (mode) => {
-      const { topic, hook, created, send } = await subscribe(undefined, {
-        cloudEvents: true,
-        concurrency: 1,
-      })
-      const plain = await subscribe(undefined, { topic, name: 'plain' })
-      await gateway.call('POST', `/v1/topics/${topic}/records`, HTTP[mode](event))
-      const { headers, value } = asRecord(mode)
-      await send(
-        { headers, value: mode === 'binary' ? JSON.stringify(event.data) : value },
-        'no event',
-      )
-      const [ofHttp, ofKafka, other] = await hook.received(3)
-      for (const request of [ofHttp!, ofKafka!]) {
-        verified(created.secret, request)
-        const got = HTTP.toEvent({ headers: request.headers, body: String(request.body) })
-        const { id, time, source, type, tenant, data } = event
-        expect(got).toMatchObject({ id, time, source, type, tenant, data })
-      }
-      expect(other!.event()).toMatchObject({ value: 'no event' })
-      for (const request of await plain.hook.received(3))
-        expect(request.event()).toMatchObject({ topic })
-    },
-  )
+  it.each(MODES)('arrives as one in %s mode, if wanted', async (mode) => {
+    const { topic, hook, created, send } = await subscribe(undefined, {
+      cloudEvents: true,
+      concurrency: 1,
+    })
+    const plain = await subscribe(undefined, { topic, name: 'plain' })
+    await gateway.call('POST', `/v1/topics/${topic}/records`, messageOf(event, mode, 'ce-'))
+    const { headers, body } = messageOf(event, mode, 'ce_')
+    await send({ headers, value: body }, 'no event')
+    const [ofHttp, ofKafka, other] = await hook.received(3)
+    for (const request of [ofHttp!, ofKafka!]) {
+      verified(created.secret, request)
+      const got = eventOf(request.headers, String(request.body), 'ce-')
+      const { id, time, source, type, tenant, data } = event
+      expect(got).toMatchObject({ id, time, source, type, tenant, data })
+    }
+    expect(other!.event()).toMatchObject({ value: 'no event' })
+    for (const request of await plain.hook.received(3))
+      expect(request.event()).toMatchObject({ topic })
+  })
 
   it('has its attributes encoded, also in a redrive', async () => {
     const { name, hook, send, state } = await subscribe(() => 500, {
@@ -164,7 +158,7 @@ describe('a stored CloudEvent', () => {
       maxAttempts: 1,
     })
     const headers = {
-      ...asRecord('binary').headers,
+      ...messageOf(event, 'binary', 'ce_').headers,
       ce_subject: '€😀 "%\r\n',
       'ce_a\nb': '',
     }

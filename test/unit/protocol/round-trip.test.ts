@@ -24,8 +24,8 @@ function embedded(bytes: Buffer): { scratch: Buffer; start: number; end: number 
 describe.each(cases)('$name v$version', ({ name, version, message }) => {
   const { read } = codecOf(name)
 
-  it('reads what it has written, at any position', () => {
-    fc.assert(
+  it('reads what it has written, at any position', async () => {
+    await fc.assert(
       fc.property(arbitraryMessage(message, version), (value) => {
         const { scratch, start, end } = embedded(written(name, value, version))
         const expected = message.role === 'header' ? { ...value, bodyStart: end } : value
@@ -35,8 +35,8 @@ describe.each(cases)('$name v$version', ({ name, version, message }) => {
     )
   })
 
-  it('refuses every truncated message, and reads nothing after its end', () => {
-    fc.assert(
+  it('refuses every truncated message, and reads nothing after its end', async () => {
+    await fc.assert(
       fc.property(arbitraryMessage(message, version), fc.nat(), (value, cut) => {
         const bytes = written(name, value, version)
         if (bytes.length === 0) return true
@@ -48,9 +48,9 @@ describe.each(cases)('$name v$version', ({ name, version, message }) => {
     )
   })
 
-  it('decodes damaged bytes or throws a ProtocolError', () => {
+  it('decodes damaged bytes or throws a ProtocolError', async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryMessage(message, version), damage, (value, changes) => {
         const bytes = written(name, value, version)
         for (const [at, byte] of changes) if (bytes.length > 0) bytes[at % bytes.length] = byte
@@ -60,8 +60,8 @@ describe.each(cases)('$name v$version', ({ name, version, message }) => {
     )
   })
 
-  it('decodes random bytes or throws a ProtocolError', () => {
-    fc.assert(
+  it('decodes random bytes or throws a ProtocolError', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
         isRefused(() => read(Buffer.from(noise), 0, noise.length, version))
       }),

@@ -72,7 +72,7 @@ describe('a writer', () => {
 
   it('returns chunks that use no more memory than they contain', () => {
     const writer = new Writer()
-    // More than Node would take from its pool, which holds 64 KiB from Node 24 on.
+    // More than Node would take from its pool, which holds 64 KiB.
     for (let value = 0; value < 10_000; value++) writer.int32(value)
     const [bytes] = writer.finish()
     expect(bytes!.buffer.byteLength).toBe(40_000)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import * as header from '../../../src/records/batch.ts'
@@ -45,8 +45,8 @@ describe('buildBatch', () => {
     )
   })
 
-  it('writes records that can be read back', () => {
-    fc.assert(
+  it('writes records that can be read back', async () => {
+    await fc.assert(
       fc.property(records, (list) => {
         const batch = buildBatch({ records: list, timestampMs: 5 })
         expect(damageOf(batch)).toBeUndefined()
@@ -151,9 +151,9 @@ describe('stamps', () => {
 })
 
 describe('damageOf', () => {
-  it('finds any flipped bit after the leader epoch', () => {
+  it('finds any flipped bit after the leader epoch', async () => {
     const batch = buildBatch(one)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 8, max: batch.length - 1 }), fc.nat(7), (at, bit) => {
         fc.pre(at < 12 || at >= 16)
         const broken = Buffer.from(batch)
@@ -266,12 +266,12 @@ describe('walkRecords', () => {
     expect(walk.defect?.batchIndexes).toEqual([1])
   })
 
-  it('never reads out of bounds and never throws, whatever the records contain', () => {
+  it('never reads out of bounds and never throws, whatever the records contain', async () => {
     const batch = buildBatch({
       records: [{ ...one.records[0]!, value: Buffer.alloc(30, 1) }, ...one.records],
       timestampMs: 1,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.integer({ min: 61, max: batch.length - 1 }), fc.nat(255))),
         fc.nat(10_000),

@@ -1,11 +1,10 @@
 import zlib from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import lz4Napi from 'lz4-napi'
 import nativeSnappy from 'snappy'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { assembleBlocks } from '../../../scripts/assemble.ts'
 import { bigBuffers } from '../../../src/base/big-buffers.ts'
-import { once } from '../../../src/base/once.ts'
 import { BLOCKS_MODULE } from '../../../src/records/codecs/blocks-module.ts'
 import { WasmBlocks } from '../../../src/records/codecs/blocks-wasm.ts'
 import {
@@ -23,14 +22,11 @@ import { Output } from '../../../src/records/codecs/output.ts'
 import { type NativeSnappy, snappy, snappyWith } from '../../../src/records/codecs/snappy.ts'
 import { decompressElements } from '../../../src/records/codecs/snappy-block.ts'
 import { xxhash32 } from '../../../src/records/codecs/xxhash32.ts'
-import { zstd, zstdWith } from '../../../src/records/codecs/zstd.ts'
-import { storedZstdFrame } from '../../../src/records/codecs/zstd-frame.ts'
-import { WasmZstd } from '../../../src/records/codecs/zstd-wasm.ts'
+import { zstd } from '../../../src/records/codecs/zstd.ts'
 
 const absent = () => undefined
 const lz4InScript = lz4With(absent, absent)
 const snappyInScript = snappyWith(absent, absent)
-const zstdInScript = zstdWith(absent, absent)
 const CODECS: Record<string, Codec> = {
   gzip,
   snappy,
@@ -38,8 +34,6 @@ const CODECS: Record<string, Codec> = {
   zstd,
   'snappy in JavaScript': snappyInScript,
   'lz4 in JavaScript': lz4InScript,
-  'zstd without libzstd': zstdWith(once(WasmZstd.load), absent),
-  'zstd without WebAssembly': { ...zstdInScript, compress: zstd.compress },
 }
 const NO_LIMIT = 1 << 30
 
@@ -67,8 +61,8 @@ describe.each(Object.keys(CODECS))('codec %s', (name) => {
     expect(codecByName(codec(name).name)?.id).toBe(codec(name).id)
   })
 
-  it('restores the compressed bytes', () => {
-    fc.assert(
+  it('restores the compressed bytes', async () => {
+    await fc.assert(
       fc.property(patchwork, (bytes) => {
         const packed = codec(name).compress(bytes, 3)
         expect(codec(name).decompress(packed, NO_LIMIT).equals(bytes)).toBe(true)
@@ -106,9 +100,9 @@ describe.each(Object.keys(CODECS))('codec %s', (name) => {
     expect(codec(name).decompress(packed, zeros.length)).toHaveLength(zeros.length)
   })
 
-  it('throws only CodecError for invalid data', () => {
+  it('throws only CodecError for invalid data', async () => {
     const packed = codec(name).compress(texty.subarray(0, 20_000), 3)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(packed.length - 1), fc.integer({ min: 1, max: 255 }), (at, change) => {
         const broken = Buffer.from(packed)
         broken[at] = broken[at]! ^ change
@@ -117,7 +111,7 @@ describe.each(Object.keys(CODECS))('codec %s', (name) => {
       }),
       { numRuns: 150 },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         expectBytesOrCodecError(() => codec(name).decompress(Buffer.from(bytes), 1 << 20))
       }),
@@ -146,8 +140,8 @@ describe.each([
     }
   }
 
-  it('read what the other has written', () => {
-    fc.assert(
+  it('read what the other has written', async () => {
+    await fc.assert(
       fc.property(patchwork, (bytes) => {
         expect(native.decompress(inScript.compress(bytes, 0), NO_LIMIT).equals(bytes)).toBe(true)
         expect(inScript.decompress(native.compress(bytes, 0), NO_LIMIT).equals(bytes)).toBe(true)
@@ -155,11 +149,11 @@ describe.each([
     )
   })
 
-  it('agree on damaged data', () => {
+  it('agree on damaged data', async () => {
     const packed = native.compress(texty.subarray(0, 20_000), 0)
     expect(packed.length).toBeGreaterThan(NATIVE_FROM_BYTES + 100)
     const change = fc.tuple(fc.nat(packed.length - 1), fc.oneof(fc.constant(0), fc.nat(255)))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { minLength: 1, maxLength: 3 }), (changes) => {
         const broken = Buffer.from(packed)
         for (const [at, byte] of changes) broken[at] = byte
@@ -182,37 +176,40 @@ describe('the decoders in WebAssembly', () => {
       decompressElements(output, 0, output.source.length, 0, limit) ? limit : -1,
   }
 
-  it.each(['lz4', 'snappy'] as const)('agree with JavaScript on short blocks of %s', (name) => {
-    const wasm = WasmBlocks.load()!
-    // Tokens, lengths and distances at the edges of both formats.
-    const bytes = [0, 0, 0, 0, 1, 1, 1, 2, 3, 4, 5, 15, 16, 17, 31, 32, 240, 244, 252, 254, 255]
-    const blocks = fc.sample(fc.array(fc.constantFrom(...bytes), { maxLength: 9 }), {
-      numRuns: 20_000,
-      seed: 1,
-    })
-    let valid = 0
-    for (const tail of blocks) {
-      // Begins with two literals, so that a match may follow.
-      const block = Buffer.from([
-        name === 'lz4' ? 0x20 + ((tail.pop() ?? 0) % 16) : 4,
-        7,
-        8,
-        ...tail,
-      ])
-      const [ours, theirs] = [new Output(block, 300), new Output(block, 300)]
-      const size = wasm.decompress(name, ours, 0, block.length, 0, 300)
-      const limit = size < 0 ? 300 : size
-      const agrees =
-        inScript[name](theirs, limit) === size &&
-        (size < 0 ||
-          (ours.bytes.compare(theirs.bytes, 0, size, 0, size) === 0 &&
-            wasm.decompress(name, ours, 0, block.length, 0, size) === size &&
-            wasm.decompress(name, ours, 0, block.length, 0, size - 1) === -1))
-      if (!agrees) expect.fail(block.toString('hex'))
-      if (size >= 0) valid++
-    }
-    expect(valid).toBeGreaterThan(1_000)
-  })
+  it.each(['lz4', 'snappy'] as const)(
+    'agree with JavaScript on short blocks of %s',
+    async (name) => {
+      const wasm = WasmBlocks.load()!
+      // Tokens, lengths and distances at the edges of both formats.
+      const bytes = [0, 0, 0, 0, 1, 1, 1, 2, 3, 4, 5, 15, 16, 17, 31, 32, 240, 244, 252, 254, 255]
+      const blocks = await fc.sample(fc.array(fc.constantFrom(...bytes), { maxLength: 9 }), {
+        numRuns: 20_000,
+        seed: 1,
+      })
+      let valid = 0
+      for (const tail of blocks) {
+        // Begins with two literals, so that a match may follow.
+        const block = Buffer.from([
+          name === 'lz4' ? 0x20 + ((tail.pop() ?? 0) % 16) : 4,
+          7,
+          8,
+          ...tail,
+        ])
+        const [ours, theirs] = [new Output(block, 300), new Output(block, 300)]
+        const size = wasm.decompress(name, ours, 0, block.length, 0, 300)
+        const limit = size < 0 ? 300 : size
+        const agrees =
+          inScript[name](theirs, limit) === size &&
+          (size < 0 ||
+            (ours.bytes.compare(theirs.bytes, 0, size, 0, size) === 0 &&
+              wasm.decompress(name, ours, 0, block.length, 0, size) === size &&
+              wasm.decompress(name, ours, 0, block.length, 0, size - 1) === -1))
+        if (!agrees) expect.fail(block.toString('hex'))
+        if (size >= 0) valid++
+      }
+      expect(valid).toBeGreaterThan(1_000)
+    },
+  )
 
   it('leave a snappy block that exceeds their memory to JavaScript', () => {
     const large = Buffer.concat(Array.from({ length: 50 }, () => texty))
@@ -264,8 +261,8 @@ describe('snappy', () => {
 })
 
 describe('lz4', () => {
-  it('is compatible with another implementation in both directions', () => {
-    fc.assert(
+  it('is compatible with another implementation in both directions', async () => {
+    await fc.assert(
       fc.property(
         patchwork,
         fc.boolean(),
@@ -320,18 +317,12 @@ function linkedBlock(length: number, first: boolean): Buffer {
   return Buffer.concat([size, block])
 }
 
-describe.each([
-  ['with', zstd],
-  ['without', zstdInScript],
-])('zstd %s WebAssembly', (_name, { compress, decompress }) => {
+describe('zstd', () => {
+  const { compress, decompress } = zstd
   // 'abcd' 50 times, compressed by zstd 1.5: from a file (with size and checksum), and from a pipe
   // without checksum.
   const OF_FILE = '28b52ffd24c85d000020616263640100c12947045762f538'
   const OF_PIPE = '28b52ffd00585d000020616263640100c1294704'
-
-  it('writes frames that the reference implementation reads', () => {
-    expect(zstd.decompress(compress(texty, 3), texty.length, true).equals(texty)).toBe(true)
-  })
 
   it('limits a frame without a content size by what it really has', () => {
     const frame = Buffer.from(OF_PIPE, 'hex')
@@ -339,32 +330,35 @@ describe.each([
     expect(() => decompress(frame, 199)).toThrow(DecompressionLimitError)
   })
 
-  it('goes on after a batch for which its memory had to grow', () => {
-    const large = Buffer.alloc(70 << 20, 'ab')
-    expect(decompress(zstd.compress(large, 1), large.length).equals(large)).toBe(true)
-    expect(decompress(Buffer.from(OF_FILE, 'hex'), 200)).toHaveLength(200)
+  it('verifies the checksum of a frame', () => {
+    const wrong = Buffer.from(OF_FILE.replace(/38$/, '39'), 'hex')
+    expect(() => decompress(wrong, 200)).toThrow(/^zstd: .*checksum/)
   })
 
   it.each([OF_FILE, OF_PIPE])('reads a frame of the reference implementation', (hex) => {
     expect(decompress(Buffer.from(hex, 'hex'), 1 << 20).toString()).toBe('abcd'.repeat(50))
   })
 
-  it('does not allocate the window size of the frame', () => {
+  it('reads a stored frame with a window above 128 MiB, and refuses a new one', () => {
     // No content size, window byte 0xa0 (1 GiB), one uncompressed block of five bytes.
     const frame = Buffer.concat([Buffer.from('28b52ffd00a0290000', 'hex'), Buffer.from('hello')])
     expect(decompress(frame, 100).toString()).toBe('hello')
+    expect(() => decompress(frame, 100, true)).toThrow('the window is larger than 128 MiB')
   })
 
   it('reads several frames, and ignores skippable ones', () => {
-    const one = storedZstdFrame(Buffer.from('one '))
+    const one = compress(Buffer.from('one '), 3)
     const skippable = Buffer.from('502a4d1803000000aabbcc', 'hex')
-    const two = storedZstdFrame(Buffer.from('two'))
-    expect(decompress(Buffer.concat([one, skippable, two]), 7).toString()).toBe('one two')
+    const two = compress(Buffer.from('two'), 3)
+    const frames = Buffer.concat([skippable, one, skippable, two, skippable])
+    expect(decompress(frames, 7).toString()).toBe('one two')
   })
 
-  it('writes uncompressed blocks of at most 128 KiB', () => {
-    const bytes = Buffer.concat(Array.from({ length: 40 }, () => texty.subarray(0, 10_000)))
-    expect(zstd.decompress(storedZstdFrame(bytes), bytes.length).equals(bytes)).toBe(true)
+  it('reads the next frame if one ends exactly with a chunk of the output', () => {
+    // The first chunk has 1,024 bytes, since these frames declare no size.
+    const params = { [zlib.constants.ZSTD_c_contentSizeFlag]: 0 }
+    const frame = zlib.zstdCompressSync(Buffer.alloc(1024, 'a'), { params })
+    expect(decompress(Buffer.concat([frame, frame, frame]), NO_LIMIT)).toHaveLength(3 * 1024)
   })
 })
 

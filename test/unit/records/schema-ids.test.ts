@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { HEADER_BYTES } from '../../../src/records/batch.ts'
 import { MAX_SCHEMA_USES, schemaUsesOf } from '../../../src/records/schema-ids.ts'
@@ -22,7 +22,7 @@ const header = fc.tuple(
 )
 const record = fc.record({ key: named, value: named, headers: fc.array(header, { maxLength: 2 }) })
 
-it('finds the schema of each key and value, in the last header or else before the data', () => {
+it('finds the schema of each key and value, in the last header or else before the data', async () => {
   const property = fc.property(fc.array(record, { minLength: 1, maxLength: 3 }), (records) => {
     const batch = batchOf(
       records.map(({ key, value, headers }) => ({
@@ -46,7 +46,7 @@ it('finds the schema of each key and value, in the last header or else before th
     )
     expect(found.sort()).toEqual(expected.sort())
   })
-  fc.assert(property, { numRuns: 1_000 })
+  await fc.assert(property, { numRuns: 1_000 })
 })
 
 it('stops behind the limit of schemas', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { HEADER_BYTES, recordCountOf } from '../../../src/records/batch.ts'
 import { buildBatch } from '../../../src/records/build.ts'
@@ -32,8 +32,8 @@ function quickly(batch: Buffer, keysRequired: boolean) {
 }
 
 describe('walkUsualRecords', () => {
-  it('returns the same result as the cursor', () => {
-    fc.assert(
+  it('returns the same result as the cursor', async () => {
+    await fc.assert(
       fc.property(records, (list) => {
         const batch = buildBatch({ records: list, timestampMs: 0 })
         expect(quickly(batch, false)).toEqual(byCursor(batch, false))
@@ -51,7 +51,7 @@ describe('walkUsualRecords', () => {
 
   it('never accepts records that the cursor refuses, whatever the bytes are', {
     tags: 'system',
-  }, () => {
+  }, async () => {
     const small = fc.array(
       fc.record({
         key: fc.option(bytes(3)),
@@ -71,7 +71,7 @@ describe('walkUsualRecords', () => {
       ),
     })
     let taken = 0
-    fc.assert(
+    await fc.assert(
       fc.property(small, fc.array(change, { minLength: 1, maxLength: 3 }), (list, changes) => {
         const batch = buildBatch({ records: list, timestampMs: 0 })
         for (const { at, byte } of changes) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { HEADER_BYTES, hasValidCrc, sizeOf } from '../../../src/records/batch.ts'
 import { buildBatch } from '../../../src/records/build.ts'
@@ -32,8 +32,8 @@ function expectSameAsOneByOne(bytes: Buffer): void {
   expect(copy.equals(bytes)).toBe(true)
 }
 
-it('one checksum accepts intact batches', () => {
-  fc.assert(
+it('one checksum accepts intact batches', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(1_000), { minLength: 1 }), fc.nat(9), (sizes, start) => {
       const bytes = Buffer.concat([Buffer.alloc(start, 7), batchesOf(sizes)])
       expect(haveValidCrcs(bytes, start, bytes.length)).toBe(true)
@@ -60,9 +60,9 @@ it('finds each flipped bit, also if the next batch has the same one', () => {
   }
 })
 
-it('stops at the first damaged or cut batch among those of any size', () => {
+it('stops at the first damaged or cut batch among those of any size', async () => {
   const sizes = fc.array(fc.nat(4_200), { minLength: 2, maxLength: 200, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.array(fc.nat(), { maxLength: 3 }), fc.nat(100), (all, bits, cut) => {
       const bytes = batchesOf(all)
       for (const bit of bits) flipBit(bytes, bit % (8 * bytes.length))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ProtocolError } from '#protocol'
 import { FrameDecoder, ReadScratch } from '../../../src/wire/frame-decoder.ts'
@@ -53,7 +53,7 @@ function takeAll(decoder: FrameDecoder, into: Buffer[]): void {
 
 test('frames are returned unchanged, however the bytes are split and whenever they are taken', {
   tags: 'system',
-}, () => {
+}, async () => {
   const sizes = fc.oneof(
     { weight: 6, arbitrary: fc.integer({ min: 1, max: 300 }) },
     { weight: 2, arbitrary: fc.integer({ min: 4000, max: 5000 }) },
@@ -71,7 +71,7 @@ test('frames are returned unchanged, however the bytes are split and whenever th
     appetites: fc.array(fc.integer({ min: 0, max: 4 }), { minLength: 1, maxLength: 10 }),
     memoryBytes: fc.constantFrom(0, 100 * KIB, Number.MAX_VALUE),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(scenario, ({ sizes, pieces, appetites, memoryBytes }) => {
       const { decoder, memory } = decoderOf(undefined, memoryBytes)
       const sent = sizes.map((size, index) => numbered(size, index))

@@ -13,7 +13,7 @@ import {
   magicOf,
   sizeOf,
 } from '../../../records/batch.ts'
-import { crc32c, POLYNOMIAL } from '../../../records/crc32c.ts'
+import { crc32c } from '../../../records/crc32c.ts'
 
 /**
  * The largest batches in which any wrong byte, or a wrong bit, is corrected. Both allow 2^19
@@ -21,6 +21,8 @@ import { crc32c, POLYNOMIAL } from '../../../records/crc32c.ts'
  */
 const MAX_BYTES_FOR_BYTE = 2 * 1024
 const MAX_BYTES_FOR_BIT = 64 * 1024
+/** That of CRC-32C: Castagnoli's 0x1EDC6F41, reflected. */
+const POLYNOMIAL = 0x82f63b78
 
 export interface Piece {
   /** A view of the file's bytes. */

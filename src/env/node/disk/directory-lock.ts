@@ -33,7 +33,7 @@ const ENTRY = /^\.lock\.[0-9a-z]{9}(\.[0-9a-z]+){4}\.[0-9a-f]{8}$/
  */
 const MAX_LOOKS = 50
 const LOOK_AGAIN_MS = 20
-/** The longest path of a unix socket on macOS, in bytes. Node 20 cuts off the rest. */
+/** The longest path of a unix socket on macOS, in bytes. */
 const MAX_SOCKET_PATH = 103
 export const isTooLong = (socketPath: string): boolean =>
   Buffer.byteLength(socketPath) > MAX_SOCKET_PATH

@@ -11,7 +11,6 @@ import {
 } from '../../env.ts'
 import { scheduler } from '../clock.ts'
 import { descriptorLimit } from '../process/descriptor-limit.ts'
-import { BlockSizes } from './block-sizes.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { type CallKind, DeviceCalls, diskCalls } from './disk-calls.ts'
 import { diskError, isSystemError, NodeDiskFile } from './disk-file.ts'
@@ -31,7 +30,6 @@ const inUse = new Set<NodeDisk>()
 export class NodeDisk implements Disk {
   /** The calls of each directory that was locked, and of each path with priority. */
   readonly #calls = new Map<string, DeviceCalls>()
-  readonly #blockSizes = new BlockSizes()
 
   makeDirectory(directory: string): boolean {
     if (isDirectory(directory)) return false
@@ -188,9 +186,9 @@ export class NodeDisk implements Disk {
       // A frozen file system still answers statfs, but blocks this rmdir, which changes nothing.
       await new Promise((done) => fs.rmdir(path.join(directory, NO_SUCH_FOLDER), done))
       try {
-        const stats = await fs.promises.statfs(directory)
-        const blockBytes = await this.#blockSizes.of(directory, stats)
-        return { freeBytes: stats.bavail * blockBytes, totalBytes: stats.blocks * blockBytes }
+        // `bsize` is the best size of a transfer, and 256 times as large in Docker Desktop.
+        const { bavail, blocks, frsize } = await fs.promises.statfs(directory)
+        return { freeBytes: bavail * frsize, totalBytes: blocks * frsize }
       } catch (error) {
         throw diskError(error, directory, 'statfs')
       }

@@ -1,13 +1,16 @@
 import timers from 'node:timers'
-import { loadKoffi } from '../koffi.ts'
+import { once } from '../../../base/once.ts'
+import { cFunctions } from '../libc.ts'
 import { residentBytes } from './resident-memory.ts'
 
 const MAX_ADJUSTABLE_BYTES = 31 * 1024 * 1024
 /** The block causes a full garbage collection, which would delay the first requests. */
 const AFTER_START_MS = 500
 const TRIM_MS = 60_000
-/** A smaller process has little to return, and loading koffi would make it larger. */
+/** A smaller process has little to return. */
 const TRIM_FROM_BYTES = 128 * 1024 * 1024
+
+const glibc = once(() => cFunctions({ malloc_trim: { return: 'i32', arguments: ['u64'] } }))
 
 let done = false
 let isTrimming = false
@@ -35,22 +38,12 @@ export function keepFreedMemory(): void {
 export function trimFreedMemory(): void {
   if (isTrimming || process.platform !== 'linux') return
   isTrimming = true
-  let trim: (() => void) | undefined
   const timer = setInterval(() => {
-    if (residentBytes() < TRIM_FROM_BYTES) return
-    // Loading is tried each time, since it also fails for lack of a file descriptor.
-    trim ??= loadTrim()
-    trim?.()
+    if (residentBytes() >= TRIM_FROM_BYTES) trimNow()
   }, TRIM_MS)
   timer.unref()
 }
 
-export function loadTrim(): (() => void) | undefined {
-  try {
-    const trim = loadKoffi()?.load(null).func('malloc_trim', 'int', ['size_t'])
-    return trim && (() => trim(0))
-  } catch {
-    // Only glibc has this function.
-    return undefined
-  }
+export function trimNow(): void {
+  glibc()?.malloc_trim(0n)
 }

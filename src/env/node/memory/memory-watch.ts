@@ -1,6 +1,6 @@
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { requireV8 } from '../../../base/packages.ts'
-import { loadTrim } from './freed-memory.ts'
+import { trimNow } from './freed-memory.ts'
 import { heapUse, oldSpaceLimit, raiseOldSpaceLimit } from './heap-use.ts'
 import { anonymousBytes, residentBytes } from './resident-memory.ts'
 
@@ -50,7 +50,6 @@ function look(): void {
   boundBytes = owner!.boundBytes()
   const isResidentNear = lookAtResident()
   const { used } = heapUse()
-  // This waits until it is needed, since koffi takes memory.
   if (!hasRaisedHeap && used > oldSpaceLimit() / 2) {
     hasRaisedHeap = true
     raiseOldSpaceLimit(HEAP_SHARE * boundBytes)
@@ -100,18 +99,17 @@ function loadCollector(): () => void {
   setFlagsFromString('--no-concurrent-array-buffer-sweeping')
   setFlagsFromString('--expose-gc')
   const gc: unknown = process.getBuiltinModule('node:vm').runInNewContext('globalThis.gc')
-  const trim = loadTrim()
   let compactedBytes = 0
   return () => {
     if (typeof gc !== 'function') return
     gc()
-    trim?.()
+    trimNow()
     const bytes = anonymousBytes()
     compactedBytes = Math.min(compactedBytes, bytes)
     if (bytes < TIGHT * boundBytes || bytes < compactedBytes + 2 * STEP * boundBytes) return
-    // From Node 22 on, this flavor closes the gaps in the heap, and returns its spare pages.
+    // This flavor closes the gaps in the heap, and returns its spare pages.
     gc({ type: 'major', execution: 'sync', flavor: 'last-resort' })
-    trim?.()
+    trimNow()
     compactedBytes = anonymousBytes()
   }
 }

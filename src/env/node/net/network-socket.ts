@@ -8,8 +8,8 @@ import { maySendFiles, systemCalls } from '../system-calls.ts'
 import { SendQueue } from './send-queue.ts'
 
 /**
- * The parts of node:net's TCP handle used here. They are undocumented, so `detachHandle` checks for
- * each. Without them, sockets are read with 'data' events, which is tested but slower.
+ * The parts of node:net's TCP handle used here. They are undocumented, and Bun and Deno lack some.
+ * There, sockets are read with 'data' events, which is tested but slower.
  */
 interface TcpHandle {
   useUserBuffer(buffer: Uint8Array): void
@@ -43,10 +43,7 @@ export type SocketSource = { readonly addresses: SocketAddresses } & (
 /** Reads into buffers of the receiver, or with 'data' events, which is tested but slower. */
 export type ReadingWay = 'user buffer' | 'data'
 
-/**
- * Queue size from which `drained` is guaranteed (see env.ts). Node's default depends on the
- * version: 16 KiB in 20, 64 KiB in 22.
- */
+/** Queue size from which `drained` is guaranteed (see env.ts). */
 const DRAIN_PROMISED_BYTES = 64 * 1024
 /** The longest read beside live traffic. The kernel may have tens of megabytes ready. */
 const READ_STEP_BYTES = 2 * BULK_BYTES

@@ -16,7 +16,7 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
   // The module is loaded on first use, since most brokers never start a worker.
   const { spawn } = process.getBuiltinModule('node:child_process')
   // The worker must not inherit the loaders, debuggers and limits of a process that embeds the
-  // broker, nor its extra certificates, which Node 20 would read at the start.
+  // broker, nor its extra certificates, which it has no use for.
   const { NODE_OPTIONS: _options, NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env
   const args = [`--max-old-space-size=${heapMegabytes}`, ...scriptWords(script)]
   const child = spawn(process.execPath, args, {

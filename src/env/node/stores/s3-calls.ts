@@ -156,8 +156,6 @@ export class S3Calls {
 function clientOf(settings: ObjectStoreSettings, found: S3Credentials | undefined): S3Client {
   const { endpoint, region, isPathStyle, credentials, refuseAddress } = settings
   const { env } = process
-  // Silence the SDK's warning about Node 20: its version is pinned to one that supports that.
-  env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
   const ownEndpoint =
     endpoint ?? (env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'] || undefined)
   const agent = { keepAlive: true, maxSockets: MAX_SOCKETS }

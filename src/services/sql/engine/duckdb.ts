@@ -4,8 +4,8 @@ import { findPeerPackages } from '../../../base/packages.ts'
 /** The package `@duckdb/node-api`. Other files import only its types, so it is never bundled. */
 export type DuckDb = typeof import('@duckdb/node-api')
 
-/** The version in `peerDependencies` of package.json. */
-const DUCKDB_VERSION = '2.0.0-r.1'
+/** The latest version in `peerDependencies` of package.json. */
+const DUCKDB_VERSION = '2.0.1-r.2'
 export const INSTALL_LINE = `npm install @duckdb/node-api@${DUCKDB_VERSION}`
 /** The syntax tree and the errors of DuckDB change between its minor versions. */
 const FITTING = /^2\.0\./

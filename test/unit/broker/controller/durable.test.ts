@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Controller } from '../../../../src/broker/controller/controller.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
@@ -56,7 +56,7 @@ describe('the controller on a real metadata log, compared with the model', () =>
       maxLength: 4,
     })
     await fc.assert(
-      fc.asyncProperty(lives, async (all) => {
+      fc.property(lives, async (all) => {
         const disk = new MemoryDisk()
         const model = emptyModel()
         const producerIds = new Set<number>()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { DurableLog } from './fixtures.ts'
 import { startNode } from './fixtures.ts'
@@ -33,7 +33,7 @@ const life: fc.Arbitrary<Life> = fc.record({
 describe('the controller compared with a model', () => {
   it('does the same as the model, even after crashes at any point', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(life, { minLength: 1, maxLength: 4 }), async (lives) => {
+      fc.property(fc.array(life, { minLength: 1, maxLength: 4 }), async (lives) => {
         const durable: DurableLog = { batches: [] }
         let model = emptyModel()
         for (const [index, { inTurn, atOnce, survivingBatches }] of lives.entries()) {

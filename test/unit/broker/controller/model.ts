@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ErrorCode, KafkaError, ZERO_UUID } from '#protocol'
 import type { Controller } from '../../../../src/broker/controller/controller.ts'
 import type { MetadataImage } from '../../../../src/broker/metadata/metadata-image.ts'

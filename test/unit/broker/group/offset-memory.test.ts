@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ErrorCode, ZERO_UUID } from '#protocol'
 import { GroupCount } from '../../../../src/broker/group/group-count.ts'
@@ -152,8 +152,8 @@ describe('the memory for committed offsets', () => {
     return { offsets, room: () => hosts.map((clientHost) => count.roomForOffsets(clientHost)) }
   }
 
-  it.each(['deleted', 'dropped'])('is free again, to the byte, when all are %s', (how) => {
-    fc.assert(
+  it.each(['deleted', 'dropped'])('is free again, to the byte, when all are %s', async (how) => {
+    await fc.assert(
       fc.property(steps, (taken) => {
         const { offsets, room } = counted()
         const before = room()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import type {
@@ -281,7 +281,7 @@ describe('for any sequence of events', () => {
   it('a partition has one owner per generation, and older generations are fenced', async () => {
     let stableGenerations = 0
     await fc.assert(
-      fc.asyncProperty(steps, async (each) => {
+      fc.property(steps, async (each) => {
         const run = new Run(await groupWorld())
         for (const one of each) await run.take(one)
         stableGenerations += new Set([...run.owners.keys()].map((place) => place.split(' ')[0]))
@@ -295,7 +295,7 @@ describe('for any sequence of events', () => {
 
   it('all requests are answered, and no sessions or timers remain', async () => {
     await fc.assert(
-      fc.asyncProperty(steps, async (each) => {
+      fc.property(steps, async (each) => {
         const world = await groupWorld()
         const run = new Run(world)
         for (const one of each) await run.take(one)
@@ -313,7 +313,7 @@ describe('for any sequence of events', () => {
 
   it('generations never decrease in the log', async () => {
     await fc.assert(
-      fc.asyncProperty(steps, async (each) => {
+      fc.property(steps, async (each) => {
         const world = await groupWorld()
         const run = new Run(world)
         for (const one of each) await run.take(one)
@@ -333,7 +333,7 @@ describe('for any sequence of events', () => {
   it('replay restores the same state, compacted or not', async () => {
     let compared = 0
     await fc.assert(
-      fc.asyncProperty(steps, fc.boolean(), async (each, compacted) => {
+      fc.property(steps, fc.boolean(), async (each, compacted) => {
         const world = await groupWorld()
         const run = new Run(world)
         for (const one of each) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Assignment } from '../../../../src/broker/group/assignment.ts'
@@ -369,8 +369,8 @@ describe('a share group', () => {
 })
 
 describe('the assignor of share groups', () => {
-  it('gives every partition a member and every member a partition, evenly distributed', () => {
-    fc.assert(
+  it('gives every partition a member and every member a partition, evenly distributed', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 12 }), fc.array(fc.nat(30)), (partitions, sizes) => {
         const topicIds = new Set(['t'])
         let targets = new Map<string, Assignment>()

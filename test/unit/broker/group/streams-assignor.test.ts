@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type Assignment, NOTHING_ASSIGNED } from '../../../../src/broker/group/assignment.ts'
 import type { Targets } from '../../../../src/broker/group/assignor.ts'
@@ -48,8 +48,8 @@ function tasksIn(assignment: Assignment | undefined, role: TaskRole): string[] {
 const range = (values: readonly number[]) => Math.max(...values) - Math.min(...values)
 
 describe('assignTasks', () => {
-  it('runs each task once, balances all members, and places standbys on other processes', () => {
-    fc.assert(
+  it('runs each task once, balances all members, and places standbys on other processes', async () => {
+    await fc.assert(
       fc.property(settings, settings, (earlier, setting) => {
         const targets = assign(setting, assign(earlier, new Map()))
         const active = [...targets.values()].map((target) => tasksIn(target, 'active'))
@@ -74,8 +74,8 @@ describe('assignTasks', () => {
     )
   })
 
-  it('changes nothing without a reason', () => {
-    fc.assert(
+  it('changes nothing without a reason', async () => {
+    await fc.assert(
       fc.property(settings, (setting) => {
         const before = assign(setting, new Map())
         const after = assign(setting, before)

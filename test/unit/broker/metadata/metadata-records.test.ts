@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   decodeMetadataRecord,
@@ -137,8 +137,8 @@ const record: fc.Arbitrary<MetadataRecord> = fc.oneof(
 )
 
 describe('metadata records', () => {
-  it('are decoded as they were encoded', () => {
-    fc.assert(
+  it('are decoded as they were encoded', async () => {
+    await fc.assert(
       fc.property(record, (original) => {
         expect(decodeMetadataRecord(encodeMetadataRecord(original))).toEqual(original)
       }),

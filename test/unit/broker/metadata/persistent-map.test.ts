@@ -1,16 +1,16 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { PersistentMap } from '../../../../src/broker/metadata/persistent-map.ts'
 
 const change = (...entries: [string, number | undefined][]) => new Map(entries)
 
 describe('PersistentMap', () => {
-  it('behaves like a Map under random changes, and leaves all older versions unchanged', () => {
+  it('behaves like a Map under random changes, and leaves all older versions unchanged', async () => {
     const key = fc.integer({ min: 0, max: 300 }).map((number) => `topic-${number}`)
     const batch = fc.array(fc.tuple(key, fc.option(fc.nat(), { nil: undefined })), {
       maxLength: 120,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(batch, { maxLength: 12 }), (batches) => {
         const versions: { map: PersistentMap<number>; model: Map<string, number> }[] = []
         let map = PersistentMap.empty<number>()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { produce } from '../../../../src/broker/api/handlers/produce.ts'
@@ -156,7 +156,7 @@ class Run {
 describe('delivery', () => {
   it('delivers every committed record to every consumer exactly once and in order', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.tuple(consumer, consumer, consumer),
         fc.array(step, { maxLength: 60 }),
         fc.constantFrom('sync', 'os'),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { fetch } from '../../../../src/broker/api/handlers/fetch.ts'
@@ -35,7 +35,7 @@ const steps = fc.record({
 })
 
 it('a session serves its partitions in the order of KIP-227, idle or not', async () => {
-  const property = fc.asyncProperty(fc.array(steps, { minLength: 20 }), async (all) => {
+  const property = fc.property(fc.array(steps, { minLength: 20 }), async (all) => {
     const world = await World.with({ t: COUNT })
     const model = new Model()
     // A first write takes longer than others, so that they would not arrive together.

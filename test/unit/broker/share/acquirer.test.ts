@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Acquirer } from '../../../../src/broker/share/acquirer.ts'
 import { isDone } from '../../../../src/broker/share/delivery.ts'
@@ -174,7 +174,7 @@ it('concurrent requests lease each committed record, in the order of its key', a
     expect([...open.keys()]).toEqual([])
     expect(partition.records.startOffset).toBe(partition.endOffset)
   }
-  await fc.assert(fc.asyncProperty(logs, steps, fc.constantFrom(2, 5, 100), run), { numRuns: 100 })
+  await fc.assert(fc.property(logs, steps, fc.constantFrom(2, 5, 100), run), { numRuns: 100 })
 })
 
 it('a response stays in order when another request begins to ask for order by key', async () => {
@@ -255,7 +255,7 @@ it('failing keys hold up no others, and their records come in order or count as 
     expect(partition.records.lostCount).toBe(removedCount)
   }
   const dice = fc.array(fc.nat(50), { minLength: 23, maxLength: 23 })
-  await fc.assert(fc.asyncProperty(longLogs, dice, fc.boolean(), run), {
+  await fc.assert(fc.property(longLogs, dice, fc.boolean(), run), {
     numRuns: 8,
     endOnFailure: true,
   })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import type { Acquisition } from '../../../../src/broker/share/acquisition.ts'
@@ -198,7 +198,7 @@ describe('records in flight', () => {
     ])
   })
 
-  it('behave as if each record were tracked separately', () => {
+  it('behave as if each record were tracked separately', async () => {
     const offset = fc.nat(40)
     const member = fc.constantFrom('a', 'b', 'c')
     const types = fc.array(fc.nat(4), { minLength: 1, maxLength: 6 })
@@ -226,7 +226,7 @@ describe('records in flight', () => {
       fc.record({ do: fc.constant('begin' as const), at: offset }),
       fc.record({ do: fc.constant('restart' as const) }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.boolean(), fc.array(step, { maxLength: 60 }), (writesDeadLetters, steps) => {
         const both = new RecordByRecord(LIMIT, writesDeadLetters)
         for (const each of steps) both.take(each)

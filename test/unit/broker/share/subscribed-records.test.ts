@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { LeaseOutcome } from '#protocol'
 import {
@@ -78,7 +78,7 @@ const steps = fc.array(
   { maxLength: 80, size: 'max' },
 )
 
-it('delivers no record before an open one of its key, and none that was accepted exactly once', () => {
+it('delivers no record before an open one of its key, and none that was accepted exactly once', async () => {
   const keysOf = fc.array(fc.constantFrom('a', 'a', 'b', 'c'), { minLength: 1, maxLength: 20 })
   const property = fc.property(keysOf, fc.boolean(), steps, (keys, isExactlyOnce, all) => {
     const partition = partitionOf(keys, isExactlyOnce)
@@ -111,7 +111,7 @@ it('delivers no record before an open one of its key, and none that was accepted
     expect(accepted.size).toBe(keys.length)
     expect(partition.startOffset()).toBe(keys.length)
   })
-  fc.assert(property, { numRuns: 200 })
+  await fc.assert(property, { numRuns: 200 })
 })
 
 it('a new leader honours the lease of its predecessor, until it has leased the record again', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { InFlight } from '../../../../src/broker/share/in-flight.ts'
 import { MAX_PARKED_KEYS } from '../../../../src/broker/share/parked-keys.ts'
@@ -80,7 +80,7 @@ const steps = fc.array(
 
 it('leases each record in the order of its key, never early, and all in the end', {
   tags: 'system',
-}, () => {
+}, async () => {
   const property = fc.property(logs, steps, fc.constantFrom(3, 100), (log, steps, limit) => {
     const partition = new Partition(log, ({ openCount }) => limit - openCount)
     const model = log.map(({ key, dueMs }) => ({
@@ -135,7 +135,7 @@ it('leases each record in the order of its key, never early, and all in the end'
     expect(partition.records.startOffset).toBe(log.length)
     expect(partition.records.waitingCount).toBe(0)
   })
-  fc.assert(property, { numRuns: 150 })
+  await fc.assert(property, { numRuns: 150 })
 })
 
 it('the longest state fits into a batch, and is read back', { tags: 'system' }, () => {

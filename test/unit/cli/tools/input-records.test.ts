@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parseOptions } from '../../../../src/cli/parse-options.ts'
 import { UnreadableInput } from '../../../../src/services/input/input-error.ts'
@@ -248,7 +248,7 @@ describe('tables', () => {
     const cell = fc.string({ unit: fc.constantFrom(...'aé1 ,;\t|"\\\n') })
     const rows = fc.array(fc.tuple(cell, cell), { minLength: 1, maxLength: 5 })
     await fc.assert(
-      fc.asyncProperty(rows, fc.constantFrom(',', ';', '\t'), async (rows, delimiter) => {
+      fc.property(rows, fc.constantFrom(',', ';', '\t'), async (rows, delimiter) => {
         const quoted = (text: string) => `"${text.replaceAll('"', '""')}"`
         const lines = [['k', 'a', 'b'], ...rows.map((row) => ['x', ...row.map(quoted)])]
         const { values } = await read('t.csv', lines.map((row) => row.join(delimiter)).join('\n'))
@@ -263,7 +263,7 @@ describe('JSON', () => {
   it('has any values, in an array or one after the other, with any layout', async () => {
     const objects = fc.array(fc.record({ a: fc.jsonValue({ maxDepth: 3 }) }), { maxLength: 4 })
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         objects,
         fc.nat(2),
         fc.integer({ min: 1, max: 40 }),

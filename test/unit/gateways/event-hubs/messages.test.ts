@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import rhea from 'rhea'
 import { expect, it } from 'vitest'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
@@ -58,7 +58,7 @@ const recordOf = async (encoded: Buffer) =>
 const delivered = (record) => messageOf({ offset: 7, timestampMs: 5, key: null, ...record })
 
 it('any message comes back from its record with the same values and types', async () => {
-  const property = fc.asyncProperty(sent, async (fields) => {
+  const property = fc.property(sent, async (fields) => {
     const before = message.encode(fields)
     const after = delivered(await recordOf(before))
     const expected = message.decode(before)

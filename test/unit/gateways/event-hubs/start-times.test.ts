@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { startGateway, type TestGateway } from '../gateway.ts'
 import { loggedIn } from './clients.ts'
@@ -26,7 +26,7 @@ it('a receiver gets what is stored from its starting time on, whenever it attach
 }, async () => {
   const { broker } = gateway
   const client = await loggedIn(broker)
-  const property = fc.asyncProperty(story, async ({ punctual, after, attachesAt }) => {
+  const property = fc.property(story, async ({ punctual, after, attachesAt }) => {
     const hub = await gateway.topic()
     const store = (value: string, lagMs: number) =>
       broker.produce(hub, [{ value, timestamp: broker.clock.now() - lagMs }])

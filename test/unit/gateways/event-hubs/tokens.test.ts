@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { createToken } from '../../../../src/client/delegation-tokens.ts'
 import { EMULATOR_LOGIN } from '../../../../src/config/event-hubs.ts'
@@ -52,7 +52,7 @@ it('a signature opens one hub, among topics whose names differ only in case', as
     below: fc.constantFrom('', '/Partitions/0'),
   })
   let runs = 0
-  const property = fc.asyncProperty(story, async ({ existing, signed, below }) => {
+  const property = fc.property(story, async ({ existing, signed, below }) => {
     const [client, run] = [await opened(), ++runs]
     await gateway.broker.createTopics(existing.map((name) => `${name}-${run}`))
     const token = signature(`${signed}-${run}${below.toLowerCase()}`, ADMIN)

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   afterAll,
   afterEach,
@@ -165,7 +165,7 @@ describe('on one broker', () => {
 
   it('survives damaged packets, and others notice nothing', { tags: 'system' }, async () => {
     const bystander = await stage.watcher()
-    const property = fc.asyncProperty(mutated, async ({ version, stream }) => {
+    const property = fc.property(mutated, async ({ version, stream }) => {
       const client = await stage.open(version)
       client.socket.end(stream)
       if (!client.socket.closed) await new Promise((resolve) => client.socket.on('close', resolve))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import mqttPacket, { type Packet } from 'mqtt-packet'
 import type { Version } from './wire-client.ts'
 

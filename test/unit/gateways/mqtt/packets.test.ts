@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import mqttPacket, { type Packet } from 'mqtt-packet'
 import { describe, expect, it } from 'vitest'
 import { Violation } from '../../../../src/gateways/mqtt/model/reasons.ts'
@@ -83,7 +83,7 @@ function readAll(stream: Buffer, pieceBytes = stream.length, maxBytes = 100_000)
 }
 
 describe('beside mqtt-packet', () => {
-  it('reads its PUBLISH, however the bytes are cut', () => {
+  it('reads its PUBLISH, however the bytes are cut', async () => {
     const pieceBytes = fc.constantFrom(997, 16_384)
     const property = fc.property(
       version,
@@ -102,10 +102,10 @@ describe('beside mqtt-packet', () => {
         }
       },
     )
-    fc.assert(property, { numRuns: RUNS / 2 })
+    await fc.assert(property, { numRuns: RUNS / 2 })
   })
 
-  it('writes a PUBLISH that it reads, up to the last byte that fits', () => {
+  it('writes a PUBLISH that it reads, up to the last byte that fits', async () => {
     const property = fc.property(version, publish, packetId, (level, sent, id) => {
       const record = {
         kafkaTopic: '',
@@ -126,7 +126,7 @@ describe('beside mqtt-packet', () => {
       expect(whole.subarray(whole.length - sent.payload.length).equals(sent.payload)).toBe(true)
       expect([encode(whole.length - 1), encode(whole.length)?.[0]]).toEqual([undefined, whole[0]])
     })
-    fc.assert(property, { numRuns: RUNS / 2 })
+    await fc.assert(property, { numRuns: RUNS / 2 })
   })
 
   it.each([3, 4, 5] as const)('reads all its packets of level %i, byte by byte', (level) => {
@@ -147,7 +147,7 @@ describe('beside mqtt-packet', () => {
   })
 })
 
-it('damaged packets are read or refused, the same however the bytes are cut', () => {
+it('damaged packets are read or refused, the same however the bytes are cut', async () => {
   const outcome = (stream: Buffer, pieceBytes?: number) => {
     try {
       return readAll(stream, pieceBytes)
@@ -159,7 +159,7 @@ it('damaged packets are read or refused, the same however the bytes are cut', ()
   const property = fc.property(mutated, fc.integer({ min: 20, max: 90 }), ({ stream }, piece) => {
     expect(outcome(stream, piece)).toEqual(outcome(stream))
   })
-  fc.assert(property, { numRuns: RUNS * 2 })
+  await fc.assert(property, { numRuns: RUNS * 2 })
 })
 
 describe('limits', () => {

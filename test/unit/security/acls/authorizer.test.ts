@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { OWN_TOPICS } from '../../../../src/config/own-topics.ts'
@@ -300,7 +300,7 @@ function naive(acls: readonly Acl[], operation: number, name: string, open: bool
 }
 
 describe('the index', () => {
-  it('finds the same ACLs as a scan of all', () => {
+  it('finds the same ACLs as a scan of all', async () => {
     const requestedNames = fc.constantFrom('a', 'ab', 'abcd', 'b', 'bb', 'c')
     const property = fc.property(
       fc.array(acl, { maxLength: 12 }),
@@ -313,7 +313,7 @@ describe('the index', () => {
         }
       },
     )
-    fc.assert(property, { seed: 20_261_121, numRuns: 2_000 })
+    await fc.assert(property, { seed: 20_261_121, numRuns: 2_000 })
   })
 })
 

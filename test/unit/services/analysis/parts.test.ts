@@ -1,13 +1,13 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { FieldShares } from '../../../../src/services/analysis/field-shares.ts'
 import { strataOf } from '../../../../src/services/analysis/strata.ts'
 
-it('strata have every offset once, in order', () => {
+it('strata have every offset once, in order', async () => {
   const bounds = fc.array(fc.tuple(fc.nat(20), fc.nat(30)), { maxLength: 6 })
   const offsetsOf = ({ partition, start, end }) =>
     Array.from({ length: end - start }, (_, index) => `${partition}:${start + index}`)
-  fc.assert(
+  await fc.assert(
     fc.property(bounds, fc.integer({ min: 1, max: 64 }), (all, count) => {
       const ranges = all.map(([start, size], partition) => ({
         partition,
@@ -21,8 +21,8 @@ it('strata have every offset once, in order', () => {
   )
 })
 
-it('a field has the bytes of its name and value, in any JSON', { tags: 'system' }, () => {
-  fc.assert(
+it('a field has the bytes of its name and value, in any JSON', { tags: 'system' }, async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ stringUnit: 'binary' }), fc.nat(2), (value, indent) => {
       const json = Buffer.from(JSON.stringify({ first: value, last: 1 }, null, indent))
       const compact = Buffer.byteLength(JSON.stringify({ first: value, last: 1 }))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { lineDiff } from '../../../../src/services/console/page/schema/line-diff.ts'
 
@@ -10,7 +10,7 @@ it('marks only the lines that differ, and no comma at their ends', () => {
   expect(lines).toEqual([' a,', '-b,', '+x,', ' c,', ' d,', '+e'])
 })
 
-it('contains both texts', () => {
+it('contains both texts', async () => {
   const text = fc.array(fc.constantFrom('a', 'b', 'c', '')).map((lines) => lines.join('\n'))
   const holds = (before: string, after: string) => {
     const without = (left: string) =>
@@ -19,5 +19,5 @@ it('contains both texts', () => {
         .join('\n')
     expect([without('added'), without('removed')]).toEqual([before, after])
   }
-  fc.assert(fc.property(text, text, holds))
+  await fc.assert(fc.property(text, text, holds))
 })

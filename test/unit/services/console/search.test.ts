@@ -1,5 +1,5 @@
 import { parse } from 'csv-parse/sync'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type EmbeddedBroker, startBroker } from '../../../../src/embed/index.ts'
 import { DECODERS, type RecordData } from '../../../../src/services/console/data.ts'
@@ -76,35 +76,29 @@ const fields = fc.oneof(
 it('searches, filters and exports agree with what the page shows', async () => {
   const parts = fc.constantFrom('key', 'value', 'header')
   const decoders = fc.oneof(fc.constant('auto'), fc.constantFrom(...DECODERS))
-  const agree = fc.asyncProperty(
-    parts,
-    fields,
-    decoders,
-    fc.nat(),
-    async (part, bytes, decoder, at) => {
-      const { shown, finds, exported } = await stored(part, bytes, decoder)
-      const { text } = shown
-      const field = part === 'header' ? 'headers.trace' : part
-      // A row of the table collapses white space, and a search field turns line breaks into spaces.
-      const opened = jsonParts(text).reduce((all, each) => all + each.text, '')
-      for (const seen of [text, text.replace(/[ \t\r\n]+/g, ' '), opened.replaceAll('\n', ' ')]) {
-        const value = [...seen].splice(at % [...seen].length, 20).join('')
-        expect(await finds({ search: value, field, is: 'has', value }), value).toBe(true)
-      }
-      expect(await finds({ field, is: 'eq', value: text })).toBe(true)
-      expect(await finds({ field, is: 'ne', value: text })).toBe(false)
-      expect(await finds({ search: `${text} absent` })).toBe(false)
+  const agree = fc.property(parts, fields, decoders, fc.nat(), async (part, bytes, decoder, at) => {
+    const { shown, finds, exported } = await stored(part, bytes, decoder)
+    const { text } = shown
+    const field = part === 'header' ? 'headers.trace' : part
+    // A row of the table collapses white space, and a search field turns line breaks into spaces.
+    const opened = jsonParts(text).reduce((all, each) => all + each.text, '')
+    for (const seen of [text, text.replace(/[ \t\r\n]+/g, ' '), opened.replaceAll('\n', ' ')]) {
+      const value = [...seen].splice(at % [...seen].length, 20).join('')
+      expect(await finds({ search: value, field, is: 'has', value }), value).toBe(true)
+    }
+    expect(await finds({ field, is: 'eq', value: text })).toBe(true)
+    expect(await finds({ field, is: 'ne', value: text })).toBe(false)
+    expect(await finds({ search: `${text} absent` })).toBe(false)
 
-      const line = JSON.parse(await exported({ search: text }))
-      const header = line.headerList?.[0] ?? { value: line.headers.trace }
-      const [written, base64] =
-        part === 'header' ? [header.value, header.valueBase64] : [line[part], line[`${part}Base64`]]
-      expect(base64 === undefined ? Buffer.from(written) : Buffer.from(base64, 'base64')).toEqual(
-        bytes,
-      )
-      if (!shown.isBinary || !text.includes('·')) expect(written).toBe(text)
-    },
-  )
+    const line = JSON.parse(await exported({ search: text }))
+    const header = line.headerList?.[0] ?? { value: line.headers.trace }
+    const [written, base64] =
+      part === 'header' ? [header.value, header.valueBase64] : [line[part], line[`${part}Base64`]]
+    expect(base64 === undefined ? Buffer.from(written) : Buffer.from(base64, 'base64')).toEqual(
+      bytes,
+    )
+    if (!shown.isBinary || !text.includes('·')) expect(written).toBe(text)
+  })
   await fc.assert(agree, { numRuns: 200 })
 }, 120_000)
 

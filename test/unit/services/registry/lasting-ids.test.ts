@@ -1,5 +1,5 @@
 // An id keeps its schema through imports, deletions, compaction, copies and losses of records.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { deleteRecords } from '../../../../src/client/records-deletion.ts'
 import { deleteTopics } from '../../../../src/client/topics.ts'
@@ -163,12 +163,7 @@ it.each<[string, Change[], Upset, Change[]]>([
 
 it('an id keeps its schema through random changes', async () => {
   const numRuns = Number(process.env['OTTLA_TEST_RUNS'] ?? 4)
-  const property = fc.asyncProperty(
-    changes,
-    upset,
-    changes,
-    async (...all) => void (await run(...all)),
-  )
+  const property = fc.property(changes, upset, changes, async (...all) => void (await run(...all)))
   await fc.assert(property, { numRuns, endOnFailure: true })
 }, 600_000)
 

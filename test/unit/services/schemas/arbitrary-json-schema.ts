@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isObject, type Json, type JsonObject } from '../../../../src/base/json/json.ts'
 import { withOneChange } from './arbitrary-change.ts'
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { exactText, parseExactJson } from '../../../../src/base/json/exact-json.ts'
 import type { Json } from '../../../../src/base/json/json.ts'
@@ -49,9 +49,9 @@ function unless<Result>(refusal: new () => Error, run: () => Result): Result | u
 }
 
 describe('damaged input', { timeout: 60_000 + numRuns * 20 }, () => {
-  it('is JSON for us exactly if it is for JavaScript', () => {
+  it('is JSON for us exactly if it is for JavaScript', async () => {
     const source = fc.json({ maxDepth: 3 }).map((text): Json => JSON.parse(text))
-    fc.assert(
+    await fc.assert(
       fc.property(damaged(source), (text) => {
         const ours = unless(SyntaxError, () => exactText(parseExactJson(text)))
         expect(ours && JSON.parse(ours)).toEqual(unless(SyntaxError, () => JSON.parse(text)))
@@ -63,9 +63,9 @@ describe('damaged input', { timeout: 60_000 + numRuns * 20 }, () => {
   it.each<[string, SchemaFormat, fc.Arbitrary<Json>]>([
     ['an Avro schema', avro, avroSchema],
     ['a JSON schema', jsonSchema, schemaPair(2020).map(([schema]) => schema)],
-  ])('is refused as %s, or works as one', (_, format, source) => {
+  ])('is refused as %s, or works as one', async (_, format, source) => {
     let previous: ParsedSchema | undefined
-    fc.assert(
+    await fc.assert(
       fc.property(damaged(source), fc.boolean(), jsonValue, (text, isLenient, value) => {
         const parsed = unless(InvalidSchema, () => format.parse(text, [], { isLenient }))
         if (parsed === undefined) return
@@ -83,9 +83,9 @@ describe('damaged input', { timeout: 60_000 + numRuns * 20 }, () => {
     )
   })
 
-  it('is refused as Avro data, or can be encoded again', () => {
+  it('is refused as Avro data, or can be encoded again', async () => {
     const data = fc.array(fc.constantFrom(0, 0, 0, 1, 2, 2, 4, 0x41, 0xff), { maxLength: 12 })
-    fc.assert(
+    await fc.assert(
       fc.property(avroSchema, data, (schema, bytes) => {
         const parsed = unless(InvalidSchema, () => avro.parse(JSON.stringify(schema), []))
         for (let length = 0; parsed && length <= bytes.length; length++) {

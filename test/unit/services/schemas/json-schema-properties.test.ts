@@ -1,6 +1,6 @@
 import { Ajv } from 'ajv'
 import { Ajv2020 } from 'ajv/dist/2020.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { isObject, type Json } from '../../../../src/base/json/json.ts'
 import type { ParsedSchema } from '../../../../src/services/schemas/formats/format.ts'
@@ -8,7 +8,7 @@ import { jsonSchema } from '../../../../src/services/schemas/formats/json-schema
 import { jsonValue, schemaPair } from './arbitrary-json-schema.ts'
 
 const numRuns = Number(process.env['OTTLA_TEST_RUNS'] ?? 80)
-const values = fc.sample(fc.noBias(jsonValue), 600)
+const values = await fc.sample(fc.noBias(jsonValue), { numRuns: 600 })
 const parse = (schema: Json) => jsonSchema.parse(JSON.stringify(schema), [])
 
 function takes(schema: ParsedSchema, value: Json): boolean {
@@ -50,9 +50,9 @@ describe.each([7, 2020] as const)(
       return values.map((value) => validate(value))
     }
 
-    it('calls a change compatible only if every valid value stays valid', () => {
+    it('calls a change compatible only if every valid value stays valid', async () => {
       const seen = { compatible: 0, breaking: 0, refusedInVain: 0 }
-      fc.assert(
+      await fc.assert(
         fc.property(schemaPair(draft), (pair) => {
           const [one, other] = pair.map((schema) => ({
             valid: verdicts(schema),
@@ -78,8 +78,8 @@ describe.each([7, 2020] as const)(
       expect(seen.compatible).toBeGreaterThan(seen.refusedInVain * 4)
     })
 
-    it('takes the same values', () => {
-      fc.assert(
+    it('takes the same values', async () => {
+      await fc.assert(
         fc.property(schemaPair(draft), ([schema]) => {
           fc.pre(!isBeyondAjv(schema))
           const valid = verdicts(schema)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** A file that protoc accepts, and the one that it imports as `common.proto`. */
 export interface ProtoFiles {
@@ -36,8 +36,8 @@ const IMPORTS = ['timestamp', 'duration', 'struct', 'wrappers', 'empty']
 
 /** Files with all that the language has: syntaxes, maps, groups, extensions, options, services. */
 export const protoFiles: fc.Arbitrary<ProtoFiles> = fc
-  .infiniteStream(fc.noBias(fc.nat()))
-  .map((numbers) => new Generator(() => numbers.next().value).files())
+  .iterator(fc.noBias(fc.nat()), { minLength: Infinity })
+  .map((numbers) => new Generator(() => numbers.next().value!).files())
 
 class Generator {
   readonly #next: () => number

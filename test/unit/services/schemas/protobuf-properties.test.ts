@@ -12,7 +12,7 @@ import {
 } from '@bufbuild/protobuf'
 import { protoCamelCase } from '@bufbuild/protobuf/reflect'
 import * as wkt from '@bufbuild/protobuf/wkt'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   InvalidSchema,
@@ -68,7 +68,7 @@ function survives(schema: string, files: ProtoFiles, isLenient: boolean): void {
 }
 
 describe('generated .proto files', { timeout: 30_000 + numRuns * 200 }, () => {
-  it('mean the same as text, as descriptor, and as the text of the descriptor', () => {
+  it('mean the same as text, as descriptor, and as the text of the descriptor', async () => {
     const property = fc.property(protoFiles, (files) => {
       const text = parsed(files.main, files)
       const descriptor = parsed(text.serialized ?? '', files)
@@ -78,10 +78,10 @@ describe('generated .proto files', { timeout: 30_000 + numRuns * 200 }, () => {
         expect([...other.problemsReading(text), ...text.problemsReading(other)]).toEqual([])
       }
     })
-    fc.assert(property, { numRuns, endOnFailure: true })
+    await fc.assert(property, { numRuns, endOnFailure: true })
   })
 
-  it('have the records that protobuf-es has', () => {
+  it('have the records that protobuf-es has', async () => {
     const property = fc.property(protoFiles, fc.gen(), (files, pick) => {
       const schema = parsed(files.main, files)
       const { registry, type } = inProtobufEs(schema, files)
@@ -94,20 +94,20 @@ describe('generated .proto files', { timeout: 30_000 + numRuns * 200 }, () => {
       const shown = schema.toJson(Buffer.concat([Buffer.of(0), toBinary(type, theirs)]))
       expect(asJson(schema.fromJson(shown))).toEqual(expected)
     })
-    fc.assert(property, { numRuns, endOnFailure: true })
+    await fc.assert(property, { numRuns, endOnFailure: true })
   })
 
-  it('are read or refused if their text is damaged', () => {
+  it('are read or refused if their text is damaged', async () => {
     const damage = edits(
       fc.oneof(fc.constantFrom(...TOKENS), fc.string({ unit: 'binary', maxLength: 2 })),
     )
     const property = fc.property(protoFiles, damage, fc.boolean(), (files, all, isLenient) =>
       survives(edited(files.main.split(' '), all).join(' '), files, isLenient),
     )
-    fc.assert(property, { numRuns: numRuns * 5 })
+    await fc.assert(property, { numRuns: numRuns * 5 })
   })
 
-  it('are read or refused if their descriptor is damaged', () => {
+  it('are read or refused if their descriptor is damaged', async () => {
     const damage = fc.array(fc.tuple(fc.noBias(fc.nat()), fc.constant(1), fc.nat(255)), {
       maxLength: 2,
     })
@@ -115,10 +115,10 @@ describe('generated .proto files', { timeout: 30_000 + numRuns * 200 }, () => {
       const bytes = [...Buffer.from(parsed(files.main, files).serialized ?? '', 'base64')]
       survives(Buffer.from(edited(bytes, all)).toString('base64'), files, isLenient)
     })
-    fc.assert(property, { numRuns: numRuns * 2 })
+    await fc.assert(property, { numRuns: numRuns * 2 })
   })
 
-  it('turn a damaged record into JSON, or refuse it', () => {
+  it('turn a damaged record into JSON, or refuse it', async () => {
     const property = fc.property(protoFiles, fc.gen(), edits(fc.nat(255)), (files, pick, all) => {
       const schema = parsed(files.main, files)
       const { type } = inProtobufEs(schema, files)
@@ -133,7 +133,7 @@ describe('generated .proto files', { timeout: 30_000 + numRuns * 200 }, () => {
       }
       expect(JSON.parse(shown)).toBeTypeOf('object')
     })
-    fc.assert(property, { numRuns, endOnFailure: true })
+    await fc.assert(property, { numRuns, endOnFailure: true })
   })
 })
 

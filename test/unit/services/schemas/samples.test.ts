@@ -1,5 +1,5 @@
 import { Ajv2020 } from 'ajv/dist/2020.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { avro } from '../../../../src/services/schemas/formats/avro.ts'
 import {
@@ -78,7 +78,7 @@ describe('a sample for Avro', { timeout }, () => {
     expect(() => sampleOf(record('N', { next: 'N' }))).toThrow('no value was found')
   })
 
-  it('is accepted for random schemas, and missing only if they may have no value', () => {
+  it('is accepted for random schemas, and missing only if they may have no value', async () => {
     const check = (json: unknown) => {
       const schema = unless(InvalidSchema, () => avro.parse(JSON.stringify(json), []))
       fc.pre(schema !== undefined)
@@ -86,7 +86,7 @@ describe('a sample for Avro', { timeout }, () => {
       // Only a field that is an empty union, or that names a record around it, can lack a value.
       expect(schema.text).toMatch(/(^|"type":)\[\]|"type":\[?"[\w.]*[A-E]"/)
     }
-    fc.assert(fc.property(avroSchema, check), { numRuns })
+    await fc.assert(fc.property(avroSchema, check), { numRuns })
   })
 })
 
@@ -119,7 +119,7 @@ describe('a sample for Protobuf', { timeout }, () => {
     expect(() => endless.sample()).toThrow('no value was found')
   })
 
-  it('is accepted for every message of random files, and missing only for required fields', () => {
+  it('is accepted for every message of random files, and missing only for required fields', async () => {
     const property = fc.property(protoFiles, ({ main, common }) => {
       const schema = protobuf.parse(main, [{ name: 'common.proto', schema: common }])
       for (const { name } of schema.recordTypes()) {
@@ -127,7 +127,7 @@ describe('a sample for Protobuf', { timeout }, () => {
         if (sample === undefined) expect(main + common).toMatch(/required/i)
       }
     })
-    fc.assert(property, { numRuns: Math.ceil(numRuns / 4) })
+    await fc.assert(property, { numRuns: Math.ceil(numRuns / 4) })
   })
 })
 
@@ -200,17 +200,16 @@ describe('a sample for JSON Schema', { timeout }, () => {
 
   it.each([7, 2020] as const)(
     'is accepted for random schemas of draft %d, and seldom missed',
-    (draft) => {
-      const values = fc
-        .sample(fc.noBias(jsonValue), 100)
-        .map((each) => Buffer.from(JSON.stringify(each)))
+    async (draft) => {
+      const samples = await fc.sample(fc.noBias(jsonValue), { numRuns: 100 })
+      const values = samples.map((each) => Buffer.from(JSON.stringify(each)))
       let missed = 0
       const property = fc.property(schemaPair(draft), ([json]) => {
         const schema = jsonSchema.parse(JSON.stringify(json), [])
         if (unless(NoSample, () => checkedSample(schema)) !== undefined) return
         if (values.some((each) => schema.mismatchOf(each, { steps: 0 }) === undefined)) missed++
       })
-      fc.assert(property, { numRuns })
+      await fc.assert(property, { numRuns })
       expect(missed).toBeLessThanOrEqual(1 + numRuns / 50)
     },
   )

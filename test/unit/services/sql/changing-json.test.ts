@@ -1,5 +1,5 @@
 // A value comes back as it was, or the result or the status says why not.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Asking } from './adhoc/asking.ts'
 import { enveloped, event, ROW, SENT } from './connect-records.ts'
@@ -50,7 +50,7 @@ function canonical(value: unknown): unknown {
 it('ad hoc queries return any JSON as it was', async () => {
   const records = fc.record(Object.fromEntries([...'abcdefgh'].map((name) => [name, valuesOf(3)])))
   await fc.assert(
-    fc.asyncProperty(fc.array(records, { minLength: 1, maxLength: 4 }), async (sent) => {
+    fc.property(fc.array(records, { minLength: 1, maxLength: 4 }), async (sent) => {
       const columns = [...'abcdefgh'].map((name) => `to_json(${name})::VARCHAR`)
       const rows = await sql.rows(`select ${columns} from ${await topicOf(...sent)}`)
       const found = rows.map((row) => row.map((text) => JSON.parse(String(text))))
@@ -88,7 +88,7 @@ it.each([
 ])('a continuous query returns the values of %s, and counts all others', async (...type) => {
   // These two numbers are also read as booleans.
   const values = valuesOf(3).filter((value) => !/[[,][01][\],]/.test(JSON.stringify(value)))
-  const sent = fc.sample(values, 1_000).map((v, id) => ({ id, v }))
+  const sent = (await fc.sample(values, { numRuns: 1_000 })).map((v, id) => ({ id, v }))
   const { rows, status } = await continuous(`id INT, v ${type[0]}`, ...sent)
   const fitting = sent.filter(({ v }) => allOf(type, [v]))
   expect(canonical(rows)).toEqual(canonical(fitting))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { headerBytes } from '../../../../../src/services/connect/converters/java-text.ts'
 import {
@@ -111,7 +111,7 @@ describe('JsonConverter', () => {
     expect(() => fromBytes('t', bytes)).toThrow(message)
   })
 
-  it('accepts exactly the texts that JSON.parse accepts', () => {
+  it('accepts exactly the texts that JSON.parse accepts', async () => {
     const damaged = fc
       .tuple(fc.json(), fc.nat(40), fc.constantFrom(...'"\\,:0-.e}] \n', ''), fc.nat(1))
       .map(([text, at, put, cut]) => text.slice(0, at) + put + text.slice(at + cut))
@@ -127,7 +127,7 @@ describe('JsonConverter', () => {
         outcome(() => JSON.parse(text)),
       )
     }
-    fc.assert(fc.property(damaged, agrees), { numRuns: 500 })
+    await fc.assert(fc.property(damaged, agrees), { numRuns: 500 })
   })
 })
 
@@ -149,21 +149,21 @@ describe('other converters', () => {
 })
 
 describe('logical types', () => {
-  it('decimals survive as bytes and as text', () => {
+  it('decimals survive as bytes and as text', async () => {
     const survives = (unscaled: bigint, scale: number) => {
       expect(unscaledOf(unscaledBytes(unscaled))).toBe(unscaled)
       expect(unscaledFromText(plainDecimal(unscaled, scale), scale)).toBe(unscaled)
     }
-    fc.assert(fc.property(fc.bigInt(), fc.integer({ min: -5, max: 90 }), survives))
+    await fc.assert(fc.property(fc.bigInt(), fc.integer({ min: -5, max: 90 }), survives))
   })
 
-  it('timestamps agree with those of Node', () => {
+  it('timestamps agree with those of Node', async () => {
     const agrees = (ms: number) => {
       const text = new Date(ms).toISOString()
       expect(`${timestampText(ms, 3)}Z`).toBe(text)
       expect(instantNanos(text)).toBe(BigInt(ms) * 1_000_000n)
     }
-    fc.assert(fc.property(fc.integer({ min: -6e13, max: 2.5e14 }), agrees))
+    await fc.assert(fc.property(fc.integer({ min: -6e13, max: 2.5e14 }), agrees))
   })
 })
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { DuckDBInstance } from '@duckdb/node-api'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, expect, it } from 'vitest'
 import { parseSchemaless } from '../../../../../src/services/connect/data/json-scanner.ts'
 import type { Data } from '../../../../../src/services/connect/data/schema.ts'
@@ -81,7 +81,7 @@ const runs = fc.array(fc.tuple(type, type), { minLength: 3, maxLength: 3 }).chai
 it('random JSON comes back equal, or the status names the field', async () => {
   const numRuns = Number(process.env['OTTLA_TEST_RUNS'] ?? 30)
   let compared = 0
-  const property = fc.asyncProperty(runs, async (all) => {
+  const property = fc.property(runs, async (all) => {
     const textOf = (row: string[]) => objectOf(FIELDS.map((name, at) => [name, row[at]!]))
     const { read, warnings } = await lakeOf(all.map((run) => run.map(textOf)))
     for (const [at, name] of FIELDS.entries()) {

@@ -1,5 +1,5 @@
 import { gunzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { JsonObject } from '../../../../../src/base/json/json.ts'
 import { type ObjectStore, ObjectStoreError } from '../../../../../src/env/object-store.ts'
@@ -98,12 +98,9 @@ it('puts each record in exactly one file, whatever happens to the workers', asyn
       if (hasKeys) expectOnce(true)
     }
   }
-  await fc.assert(
-    fc.asyncProperty(fc.array(run, { minLength: 1, maxLength: 6 }), fc.boolean(), holds),
-    {
-      numRuns: Number(process.env['OTTLA_TEST_RUNS'] ?? 100),
-    },
-  )
+  await fc.assert(fc.property(fc.array(run, { minLength: 1, maxLength: 6 }), fc.boolean(), holds), {
+    numRuns: Number(process.env['OTTLA_TEST_RUNS'] ?? 100),
+  })
 })
 
 const isTombstone = (offset: number) => offset % 7 === 3

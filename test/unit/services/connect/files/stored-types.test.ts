@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parquetMetadata, parquetReadObjects, parquetSchema, type SchemaTree } from 'hyparquet'
 import { afterAll, describe, expect, it } from 'vitest'
 import { type ExactJson, isExactObject, isList } from '../../../../../src/base/json/exact-json.ts'
@@ -265,7 +265,7 @@ describe('with portable types', () => {
       if (!isExactObject(json)) return json
       return Object.fromEntries(Object.entries(json).map(([name, each]) => [name, parsed(each)]))
     }
-    const property = fc.asyncProperty(files, async (all) => {
+    const property = fc.property(files, async (all) => {
       const lake = new Lake(PORTABLE)
       for (const rows of all) await lake.write(...rows)
       expect(lake.columns.flat().filter((leaf) => leaf.endsWith('NULL'))).toEqual([])

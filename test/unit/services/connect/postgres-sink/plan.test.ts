@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { plan } from '../../../../../src/services/connect/postgres/sink/plan.ts'
 import { queryOf } from '../../../../../src/services/connect/postgres/sink/queries.ts'
@@ -66,7 +66,7 @@ describe('the statements of the Postgres sink', () => {
     expect(planned(changesOf(table, '1=a 1=b 2=a 3=a'), 2)).toEqual(['1=a', '1=b 2=a', '3=a'])
   })
 
-  it('have the last value of each key, however many rows they have', () => {
+  it('have the last value of each key, however many rows they have', async () => {
     const unit = fc.constantFrom(...'a,"\\\x7f\x80Ģ😀', 'NULL', 'x'.repeat(31))
     const row = fc.tuple(fc.nat(99).map(String), fc.option(fc.string({ unit, maxLength: 5 })))
     const table = tableOf('t')
@@ -78,7 +78,9 @@ describe('the statements of the Postgres sink', () => {
       const arrays = [last.keys(), last.values()].map((texts) => `{${[...texts].map(item)}}`)
       expect(plan(changes, 100).map((each) => queryOf(each).values)).toEqual([arrays])
     }
-    fc.assert(fc.property(fc.array(row, { minLength: 1, maxLength: 150, size: 'max' }), check))
+    await fc.assert(
+      fc.property(fc.array(row, { minLength: 1, maxLength: 150, size: 'max' }), check),
+    )
   })
 
   it('have values in parameters alone', () => {

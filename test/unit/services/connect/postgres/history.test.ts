@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   compare,
@@ -85,7 +85,7 @@ describe('the history of a table', () => {
     ])
   })
 
-  it('finds the columns of a change, whatever has become of them since', () => {
+  it('finds the columns of a change, whatever has become of them since', async () => {
     const step = fc.tuple(fc.constantFrom('add', 'drop', 'rename', 'look'), fc.nat())
     const property = fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
       const names = ['id', 'a', 'b', 'c']
@@ -111,7 +111,7 @@ describe('the history of a table', () => {
         }
       }
     })
-    fc.assert(property)
+    await fc.assert(property)
   })
 })
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { NodeClock } from '../../../../../src/env/node/clock.ts'
 import { openObjectStore } from '../../../../../src/env/node/stores/open-store.ts'
@@ -167,11 +167,11 @@ describe('the offset of the Postgres source', () => {
 })
 
 describe('the values of the Postgres source', () => {
-  it('has every digit of a numeric', () => {
+  it('has every digit of a numeric', async () => {
     const read = numericOf(60, 3)
     const sizes = fc.integer({ min: 1, max: 150 }).map((bits) => 2n ** BigInt(bits))
     const integers = sizes.chain((size) => fc.bigInt({ min: -size, max: size }))
-    fc.assert(
+    await fc.assert(
       fc.property(integers, (unscaled) => {
         const digits = `${unscaled < 0n ? -unscaled : unscaled}`.padStart(4, '0')
         const text = `${unscaled < 0n ? '-' : ''}${digits.slice(0, -3)}.${digits.slice(-3)}`
@@ -196,13 +196,13 @@ describe('the values of the Postgres source', () => {
     expect(readerOf('money', -1, { 'decimal.handling.mode': 'string' }, scale)(text)).toBe(expected)
   })
 
-  it('has every entry of an hstore, and every item of an array', () => {
+  it('has every entry of an hstore, and every item of an array', async () => {
     const text = fc.string({ unit: fc.constantFrom(...'a"\\, =>{}', 'NULL') })
     const orNull = fc.option(text)
     const quoted = (each: string | null) => (each === null ? 'NULL' : JSON.stringify(each))
     const readHstore = readerOf('hstore')
     const readArray = arrayOf(textual(), true, ',').read
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(text, orNull), fc.array(orNull), (map, items) => {
         const entries = Object.entries(map).map((entry) => entry.map(quoted).join('=>'))
         expect(JSON.parse(`${readHstore(entries.join(', '))}`)).toEqual(map)
@@ -228,10 +228,10 @@ describe('the values of the Postgres source', () => {
     expect(readerOf(type)(text)).toEqual(expected)
   })
 
-  it('has every microsecond of a timestamp', () => {
+  it('has every microsecond of a timestamp', async () => {
     const read = readerOf('timestamp')
     const years = fc.integer({ min: -62_135_596_800_000, max: 253_402_300_799_000 })
-    fc.assert(
+    await fc.assert(
       fc.property(years, fc.nat(999), (ms, us) => {
         const iso = `${new Date(ms).toISOString().slice(0, -1)}${`${us}`.padStart(3, '0')}`
         const text = iso

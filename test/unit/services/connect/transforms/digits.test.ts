@@ -1,5 +1,5 @@
 /** Numbers of every shape keep their value, or are refused, or cause a warning. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { javaText } from '../../../../../src/services/connect/converters/java-text.ts'
 import {
@@ -39,7 +39,7 @@ const EDGES = [
   '1e-323',
   '1e-400',
 ]
-const NUMBERS = [...EDGES, ...fc.sample(TEXTS, numRuns)]
+const NUMBERS = [...EDGES, ...(await fc.sample(TEXTS, numRuns))]
 const exact = (text: string | null | undefined) => unscaledFromText(text ?? '', 500)
 
 /** The number as JSON, as text, and in each type that holds it. */

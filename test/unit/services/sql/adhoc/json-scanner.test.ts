@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { ByteList } from '../../../../../src/services/sql/adhoc/byte-list.ts'
 import { JsonScanner } from '../../../../../src/services/sql/adhoc/json-scanner.ts'
@@ -12,12 +12,12 @@ function parsed(text: string): unknown {
   }
 }
 
-it('takes what JSON.parse takes, and copies each field as it is', () => {
+it('takes what JSON.parse takes, and copies each field as it is', async () => {
   const objects = fc.dictionary(fc.constantFrom('a', 'b', 'ä', '"'), fc.jsonValue({ maxDepth: 2 }))
   const damage = fc.tuple(fc.nat(), fc.nat(1), fc.constantFrom('', ...'{}[]",:\\ 0-.eu\n\u001e'))
   const out = new ByteList()
   const scanner = new JsonScanner({ needsAll: true, isNamed: () => true }, out)
-  fc.assert(
+  await fc.assert(
     fc.property(objects, damage, (object, [place, removed, added]) => {
       const whole = JSON.stringify(object, null, place % 2)
       const at = place % whole.length

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { checkScript } from '../../../../../src/services/sql/continuous/runtime/check.ts'
 import { BOUNDED, clusterWith, printed, recordOf, recordsIn, send, store } from './with-query.ts'
@@ -14,7 +14,9 @@ it.each([
   const text = fc.option(
     fc.string({ unit: fc.constantFrom(...'\\N,;"!#{ \t\r\n\0\x1e😀'), maxLength: 4 }),
   )
-  const rows = fc.sample(fc.record({ s: text, n: fc.option(fc.integer()), t: text }), 500)
+  const rows = await fc.sample(fc.record({ s: text, n: fc.option(fc.integer()), t: text }), {
+    numRuns: 500,
+  })
   await send(client, 'source', rows)
   const tables = `CREATE TABLE source (s STRING, n INT, t STRING) ${BOUNDED};
     CREATE TABLE lines (s STRING, n INT, t STRING) WITH (${CSV}, ${options});`
