@@ -20,6 +20,9 @@ export async function checkOrigins(browser: Browser): Promise<void> {
       '--with=registry,console',
       '--write',
       '--admin-port=0',
+      // Without a login, only the check of origins protects these ports.
+      '--set=ottla.schema.registry.listener=none',
+      '--set=ottla.admin.listener=none',
       `--set=ottla.http.allowed.origins=${allowed}`,
     ],
   ])

@@ -168,8 +168,7 @@ async function register(registry: string, fields: readonly unknown[]): Promise<v
   const body = JSON.stringify({
     schema: JSON.stringify({ type: 'record', name: 'Payment', fields }),
   })
-  equal(
-    (await fetch(`${registry}/subjects/payments-value/versions`, { method: 'POST', body })).status,
-    200,
-  )
+  const headers = { authorization: `Basic ${btoa(`admin:${PASSWORD}`)}` }
+  const url = `${registry}/subjects/payments-value/versions`
+  equal((await fetch(url, { method: 'POST', headers, body })).status, 200)
 }

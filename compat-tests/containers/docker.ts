@@ -105,8 +105,10 @@ export async function useRestProxy(proxy: string): Promise<void> {
 /** Registers a schema, the first one, for the topic `orders`. */
 export async function registerSchema(registry: string): Promise<void> {
   const body = JSON.stringify({ schema: '"string"' })
-  const response = await fetch(`${registry}/subjects/orders-value/versions`, {
+  const { origin, username, password } = new URL(registry)
+  const response = await fetch(`${origin}/subjects/orders-value/versions`, {
     method: 'POST',
+    headers: { authorization: `Basic ${btoa(`${username}:${password}`)}` },
     body,
   })
   match(await response.text(), /^\{"id":1,/)

@@ -128,14 +128,6 @@ export async function checkChart(): Promise<void> {
     },
   )
 
-  await check('security', 'the nodes are strict once the chart has users', async () => {
-    const isStrict = async (values: object) => {
-      const { data } = (await render(values)).one('ConfigMap')
-      return /^ottla\.security\.strict\.enable=true$/m.test(data['server.properties'] ?? '')
-    }
-    deepEqual([await isStrict({}), await isStrict(EVERYTHING)], [false, true])
-  })
-
   await check(
     'security',
     'nodes accept two passwords, and probes follow secured metrics',

@@ -144,6 +144,7 @@ export const KEPT = {
     'client telemetry',
     'The default listener',
     'a working single node',
+    '`listener.security.protocol.map` lacks',
     'A default bound yields',
     '`request_percentage`',
     'Loggers have the names',

@@ -15,7 +15,10 @@ beforeAll(async () => {
     mqtt: true,
     schemaRegistry: true,
     logger: recordingLogger(lines, ['info', 'warn']),
-    properties: { 'ottla.audit.log.enable': true },
+    properties: {
+      'ottla.audit.log.enable': true,
+      'ottla.schema.registry.listener': 'SASL_PLAINTEXT',
+    },
   })
   await gateway.allow('ann', 'CREATE', 'CLUSTER')
   await gateway.allow('ann', 'WRITE', 'TOPIC', '_schemas')
