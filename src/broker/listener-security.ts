@@ -1,5 +1,6 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
+import { requireProtection } from '../config/ignored-protection.ts'
 import { lenderOf, nodeListeners, usesSasl, usesTls } from '../config/listeners.ts'
 import { servedListeners } from '../config/node-roles.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
@@ -107,16 +108,20 @@ export async function securityProblem(
 ): Promise<string | undefined> {
   const { config, readFile = noFile } = options
   const hasChanged = (prefix: string) => keys.some((key) => key.startsWith(prefix))
-  for (const { name, securityProtocol } of servedListeners(config).ofClients) {
-    try {
+  const added = [...altered.brokerValues]
+    .filter(([key, value]) => config.brokerValues.get(key) !== value)
+    .map(([key, value]) => ({ key, value, source: `broker ${config.get('node.id')}` }))
+  try {
+    requireProtection(config, added)
+    for (const { name, securityProtocol } of servedListeners(config).ofClients) {
       if (usesSasl(securityProtocol) && hasChanged('sasl.'))
         requireUsableSasl(name, altered, options)
       if (usesTls(securityProtocol) && hasChanged('ssl.'))
         await new ListenerTls(altered, readFile, name).settings()
-    } catch (error) {
-      if (error instanceof ConfigError) return error.message
-      throw error
     }
+  } catch (error) {
+    if (error instanceof ConfigError) return error.message
+    throw error
   }
   return undefined
 }

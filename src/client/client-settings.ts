@@ -1,6 +1,9 @@
 import { errorText } from '../base/error-text.ts'
 import type { Endpoint } from '../base/host-port.ts'
+import { nearestWord } from '../base/nearest.ts'
 import { fileText } from '../config/file-text.ts'
+import { UNOBEYED_CLIENT_KEYS, whyUnobeyed } from '../config/protective-keys.ts'
+import { splitList } from '../config/value.ts'
 import type { TlsClientSettings, TlsIdentity } from '../env/env.ts'
 import { identityOf, readPem, readStore, trustedOf } from '../security/key-store.ts'
 import { JaasError, parseJaas, parseJaasFile } from '../security/sasl/jaas.ts'
@@ -56,6 +59,7 @@ export interface SettingsDefaults {
   readonly jaasFile?: string | undefined
 }
 
+const TLS_PROTOCOLS = ['TLSv1.2', 'TLSv1.3'] as const
 const DEFAULT_PORT = 9092
 const REQUEST_TIMEOUT_MS = 30_000
 /**
@@ -70,10 +74,7 @@ export async function clientSettings(
   readFile: (path: string) => Buffer,
   defaults: SettingsDefaults,
 ): Promise<ClientSettings> {
-  const protocol = (properties.get('security.protocol') ?? 'PLAINTEXT').toUpperCase()
-  if (!/^(PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL)$/.test(protocol)) {
-    throw new ClientSettingsError(`security.protocol=${protocol} is unknown`)
-  }
+  const protocol = protocolOf(properties)
   const servers = properties.get('bootstrap.servers') ?? properties.get('metadata.broker.list')
   return {
     bootstrap: endpointsOf(servers ?? ''),
@@ -89,6 +90,19 @@ export async function clientSettings(
       ? await saslOf(properties, jaasOptions(properties, readFile, defaults.jaasFile), readFile)
       : undefined,
   }
+}
+
+function protocolOf(properties: ClientProperties): string {
+  const key = 'security.protocol'
+  const protocol = (properties.get(key) ?? 'PLAINTEXT').toUpperCase()
+  if (!/^(PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL)$/.test(protocol)) {
+    throw new ClientSettingsError(`${key}=${protocol} is unknown`)
+  }
+  for (const [name, value] of properties.has(key) ? [] : properties) {
+    if (!/SSL|SASL/i.test(value) || nearestWord(name.toLowerCase(), [key]) === undefined) continue
+    throw new ClientSettingsError(`${name} is no key, and would protect nothing. Write ${key}`)
+  }
+  return protocol
 }
 
 /** Parses `host:port,…`. Each address may have a protocol prefix, as in `listeners`. */
@@ -122,12 +136,21 @@ async function tlsOf(
   properties: ClientProperties,
   readFile: (path: string) => Buffer,
 ): Promise<TlsClientSettings> {
+  for (const [key, row] of Object.entries(UNOBEYED_CLIENT_KEYS)) {
+    const reason = whyUnobeyed(row, properties.get(key) ?? '')
+    if (reason !== undefined) throw new ClientSettingsError(`${key} ${reason}`)
+  }
+  const enabled = splitList(properties.get('ssl.enabled.protocols') || TLS_PROTOCOLS.join())
+  const protocols = TLS_PROTOCOLS.filter((protocol) => enabled.includes(protocol))
+  if (protocols.length === 0) {
+    throw new ClientSettingsError('ssl.enabled.protocols must name TLSv1.2 or TLSv1.3')
+  }
   const stores = new Stores(properties, readFile)
   const identity = await stores.identity()
   const trusted = await stores.trusted()
   return {
-    protocols: ['TLSv1.2', 'TLSv1.3'],
-    cipherSuites: [],
+    protocols,
+    cipherSuites: splitList(properties.get('ssl.cipher.suites') ?? ''),
     ...(identity === undefined ? {} : { identity }),
     ...(trusted === undefined ? {} : { trusted }),
   }

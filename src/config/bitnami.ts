@@ -41,6 +41,7 @@ export function bitnamiListenerSettings(
   const { ofBrokers, ofControllers } = nodeListeners(config)
   const listeners: NodeListener[] = listenersOf(config)
   if (ofControllers !== undefined) listeners.push(ofControllers)
+  requirePlainTextAllowed(variables, listeners)
   const withTls = listeners.filter(({ securityProtocol }) => usesTls(securityProtocol))
   const settings = withTls.length === 0 ? [] : tlsSettings(variables, config, withTls)
   if (!listeners.some(({ securityProtocol }) => usesSasl(securityProtocol))) return settings
@@ -62,6 +63,18 @@ export function bitnamiListenerSettings(
     ...loginSettings(config, ofBrokers, brokers, 'KAFKA_INTER_BROKER_PASSWORD'),
     ...loginSettings(config, ofControllers, controllers, 'KAFKA_CONTROLLER_PASSWORD'),
   ]
+}
+
+/** As in Bitnami's image, `ALLOW_PLAINTEXT_LISTENER=no` asks for a listener with TLS or SASL. */
+function requirePlainTextAllowed(
+  { all }: VariableReader,
+  listeners: readonly NodeListener[],
+): void {
+  const name = 'ALLOW_PLAINTEXT_LISTENER'
+  const isPlain = listeners.every(({ securityProtocol }) => securityProtocol === 'PLAINTEXT')
+  if (!isPlain || !/^(no|false)$/i.test(unquote(all[name] ?? ''))) return
+  const reason = `has no listener with TLS or SASL. If that is intended, set ${name}=yes`
+  throw new ConfigError('listeners', '', reason, sourceOf(name))
 }
 
 export function isForBitnami({ all }: VariableReader): boolean {
@@ -148,7 +161,14 @@ function tlsSettings(
     if (value === undefined) return []
     return [{ key: keyFor(listener, 'ssl.client.auth'), value: unquote(value), source }]
   })
-  return [...stores, ...clientAuth]
+  // A variable that names no listener becomes a key that names none, which is refused.
+  const stray = Object.entries(variables.all).flatMap(([name, value = '']) => {
+    const listener = /^KAFKA_TLS_(.+)_CLIENT_AUTH$/.exec(name)?.[1]
+    if (listener === undefined || listeners.some((it) => it.name === listener)) return []
+    const key = keyFor({ name: listener }, 'ssl.client.auth')
+    return value === '' ? [] : { key, value: unquote(value), source: sourceOf(name) }
+  })
+  return [...stores, ...clientAuth, ...stray]
 }
 
 /** Returns the settings for the key store and trust store in the folder `certs`, if any. */
@@ -194,6 +214,6 @@ function mounted(variables: VariableReader, name: string): string | undefined {
     })
 }
 
-function keyFor({ name }: NodeListener, key: BrokerKey): string {
+function keyFor({ name }: Pick<NodeListener, 'name'>, key: BrokerKey): string {
   return `listener.name.${name.toLowerCase()}.${key}`
 }

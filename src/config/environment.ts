@@ -2,8 +2,10 @@ import { bitnamiListenerSettings, bitnamiSettings, isForBitnami } from './bitnam
 import { type BrokerConfig, isKnownKey, keyOfListenerKey } from './broker-config.ts'
 import type { Setting } from './config-error.ts'
 import { type TopicToCreate, topicsToCreate } from './create-topics.ts'
+import { whyIgnored } from './ignored-protection.ts'
 import { jaasFileOf } from './jaas-file.ts'
 import { brokerKeyRows } from './keys.ts'
+import { requireGuardedServices } from './service-variables.ts'
 import { unquote } from './settings.ts'
 import { keyOfVariable, type UnusedVariables, weightOf } from './variable-names.ts'
 import { sourceOf, VariableReader, type Variables } from './variable-reader.ts'
@@ -58,6 +60,7 @@ const LOG_LEVELS: ReadonlyMap<string, string> = new Map([
  * others, empty means unset.
  */
 const EMPTY_COUNTS = new Set(['ssl.endpoint.identification.algorithm'])
+const REVOCATION = 'com.sun.net.ssl.checkRevocation'
 const firstWords = new Set([...brokerKeyRows.keys()].map(firstWord))
 
 /**
@@ -83,6 +86,9 @@ export function environmentSettings(
     reader.markUsed('KAFKA_OPTS')
     settings.push({ key: 'ottla.sasl.jaas.file', value, source: sourceOf('KAFKA_OPTS') })
   }
+  if (variables['KAFKA_OPTS']?.includes(`-D${REVOCATION}=true`)) {
+    settings.push({ key: REVOCATION, value: 'true', source: sourceOf('KAFKA_OPTS') })
+  }
   const level = unquote(reader.take('KAFKA_LOG4J_ROOT_LOGLEVEL') ?? '')
     .trim()
     .toUpperCase()
@@ -91,8 +97,10 @@ export function environmentSettings(
     settings,
     logLevel: LOG_LEVELS.get(level),
     topics: topicsToCreate(reader.take('KAFKA_CREATE_TOPICS') ?? '', separator),
-    forListeners: (configOf) =>
-      isForBitnami(reader) ? bitnamiListenerSettings(reader, configOf()) : [],
+    forListeners: (configOf) => {
+      requireGuardedServices(variables, configOf)
+      return isForBitnami(reader) ? bitnamiListenerSettings(reader, configOf()) : []
+    },
     unused: () => reader.unused(),
   }
 }
@@ -128,10 +136,12 @@ function settingOf(name: string, reader: VariableReader): Setting | undefined {
 function keyOf(name: string, variables: Variables): string | undefined {
   const fixed = NAMES.get(name)
   if (fixed !== undefined) return fixed
+  // A misspelt key that asks for protection is passed on, so that the start is refused.
+  const protects = (key: string) => whyIgnored(key, unquote(variables[name] ?? '')) !== undefined
   const ours = /^OTTLA_(.+)$/.exec(name)?.[1]
   if (ours !== undefined) {
     const key = `ottla.${keyOfVariable(ours)}`
-    return brokerKeyRows.has(key) ? key : undefined
+    return brokerKeyRows.has(key) || protects(key) ? key : undefined
   }
   const rest = /^KAFKA_(?:CFG_)?(.+)$/.exec(name)?.[1]
   if (rest === undefined) return undefined
@@ -140,7 +150,7 @@ function keyOf(name: string, variables: Variables): string | undefined {
   if (key === 'port' || key === 'host.name')
     return isListenerPart(name, variables) ? key : undefined
   if (NOT_KEYS.test(rest) || weightOf(name) !== 'withoutEffect') return undefined
-  return looksLikeKey(key) || key.startsWith('config.providers') ? key : undefined
+  return looksLikeKey(key) || key.startsWith('config.providers') || protects(key) ? key : undefined
 }
 
 /**

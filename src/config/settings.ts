@@ -27,7 +27,7 @@ export function commandLineSetting(text: string, source = '--set'): Setting {
   if (equals < 1) throw new ConfigError(text, '', 'is not of the form KEY=VALUE', source)
   const key = text.slice(0, equals).trim()
   const value = unquote(text.slice(equals + 1))
-  const refusal = refusalOf(key, value)
+  const refusal = refusalOf(key)
   if (refusal !== undefined) throw new ConfigError(key, '', refusal, source)
   return { key, value, source }
 }
@@ -45,18 +45,12 @@ export function optionSetting(typed: Setting): Setting {
   return { ...typed, value: unquote(typed.value) }
 }
 
-const KAFKAS_VALIDATORS =
-  /^(org\.apache\.kafka\.common\.security\.oauthbearer\.(Default|Broker)JwtValidator)?$/
-
-/** Returns why a setting is refused: it is unknown, or the broker would be less guarded. */
-function refusalOf(key: string, value: string): string | undefined {
+/** Returns why a key is refused on the command line, or undefined. */
+function refusalOf(key: string): string | undefined {
   if (brokerKeyRows.has(key) || key.startsWith('listener.name.')) return undefined
   // Not every caller resolves references, and an unresolved one would itself be the password.
   if (key === 'config.providers' || key.startsWith('config.providers.')) {
     return 'can be set only in a properties file or an environment variable'
-  }
-  if (key === 'sasl.oauthbearer.jwt.validator.class' && !KAFKAS_VALIDATORS.test(value.trim())) {
-    return 'names a Java class, which cannot be loaded; tokens that it refuses would be accepted'
   }
   if (OLD_NAMES.has(key) || OTHER_KAFKA_KEYS.has(key)) return undefined
   return `is not a broker configuration${didYouMean(key, brokerKeyRows.keys())}`

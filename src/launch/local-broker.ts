@@ -74,9 +74,7 @@ export function brokerInProcess(broker: () => Broker, clock: Clock, random: Rand
     openWithTlsOf: (listener, open) => broker().openWithTlsOf(listener, open),
     authenticate: async (listener, client) => {
       const mechanisms = broker().saslOf(listener)
-      if (mechanisms === undefined) return undefined
-      const found = await login.authenticate(client, mechanisms)
-      return found && { maxSessionMs: mechanisms.maxSessionMs, ...found }
+      return mechanisms && login.authenticate(client, mechanisms)
     },
     hasAccessKey: (listener, keyId) => keysOf(listener).has(keyId),
     signerOf: (listener, keyId, signed) => keysOf(listener).signerOf(keyId, signed),

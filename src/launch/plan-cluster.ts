@@ -11,6 +11,7 @@ import {
   clusterNodes,
 } from '../config/cluster-nodes.ts'
 import type { Setting } from '../config/config-error.ts'
+import { requireProtection } from '../config/ignored-protection.ts'
 import { hasRole } from '../config/node-roles.ts'
 import { type Disk, type Network, NetworkError, type Random } from '../env/env.ts'
 import { requireFreePorts, reservedPorts } from '../env/free-ports.ts'
@@ -155,6 +156,8 @@ function nodePlanOf(
   const dataDirs = spec.entry.isLibrary
     ? [folder ?? MEMORY_DIRECTORY]
     : given.get('log.dirs').map((path) => resolve(path))
+  // What a node has stored or has learned of its cluster is checked where it was written.
+  if (found.length === 0) requireProtection(given)
   const stored = storedSettings(disk, dataDirs, given)
   const ofMember = isSingle(spec) ? memberConfig(spec, found, given, stored) : undefined
   const config = ofMember ?? given

@@ -1,4 +1,5 @@
 // Translates the environment variables of Confluent's Schema Registry image into Ottla's settings.
+import { nearestWord } from '../base/nearest.ts'
 import { version } from '../base/version.ts'
 import { clientSettings } from '../client/client-settings.ts'
 import { clientProperties } from '../config/client-properties.ts'
@@ -6,12 +7,18 @@ import { ConfigError, type Setting } from '../config/config-error.ts'
 import { fileText } from '../config/file-text.ts'
 import { jaasFileOf } from '../config/jaas-file.ts'
 import { type BrokerKey, isBrokerKey } from '../config/keys.ts'
+import {
+  UNOBEYED_CLIENT_KEYS,
+  UNOBEYED_REGISTRY_KEYS,
+  whyUnobeyed,
+} from '../config/protective-keys.ts'
 import { unquote } from '../config/settings.ts'
 import { splitList } from '../config/value.ts'
 import { keyOfVariable, type UnusedVariables } from '../config/variable-names.ts'
 import { sourceOf, type Variables } from '../config/variable-reader.ts'
 import { readConfigFile } from '../env/node/disk/config-file.ts'
 import { CLIENT_TIMEOUT_MS } from './node-client.ts'
+import { registryUsers } from './registry-users.ts'
 import type { Standalone } from './standalone.ts'
 
 const PREFIX = 'SCHEMA_REGISTRY_'
@@ -32,10 +39,15 @@ const TLS_KEYS: readonly BrokerKey[] = [
 ]
 /** Matches the client properties that `clientSettings` reads. */
 const CLIENT_KEYS =
-  /^(bootstrap\.servers|security\.protocol|sasl\.(mechanism|jaas\.config|username|password|oauthbearer\..+)|request\.timeout\.ms|default\.api\.timeout\.ms|ssl\.(endpoint\.identification\.algorithm|key\.password|keystore\.(location|password|key|certificate\.chain)|truststore\.(location|password|certificates)|(ca|key|certificate)\.(location|pem)))$/
+  /^(bootstrap\.servers|security\.protocol|sasl\.(mechanism|jaas\.config|username|password|oauthbearer\..+)|request\.timeout\.ms|default\.api\.timeout\.ms|ssl\.(endpoint\.identification\.algorithm|enabled\.protocols|cipher\.suites|key\.password|keystore\.(location|password|key|certificate\.chain)|truststore\.(location|password|certificates)|(ca|key|certificate)\.(location|pem)))$/
 /** Matches the keys that mean nothing here: those for Java, for caches and for leader election. */
 const MOOT =
   /^((.+\.)?opts|(jmx|log4j|tools\.log4j|cub|kafkagroup|inter\.instance|schema\.registry\.inter\.instance|schema\.cache)\..+|debug|host\.(name|port)|(schema\.registry\.|kafkastore\.)?group\.id|kafkastore\.(connection\.url|init\.timeout\.ms)|(kafkastore\.)?ssl\.(key|trust)store\.type|access\.control\.allow\.(methods|headers))$/
+/** The keys whose misspelling would leave the registry, or its connection, unprotected. */
+const GUARDS = [
+  ...['authentication.method', 'authentication.roles', 'authentication.realm'],
+  ...['ssl.client.auth', 'ssl.client.authentication', `${STORE}security.protocol`],
+]
 /** Kubernetes sets these for a service that is called schema-registry. */
 const OF_KUBERNETES = /^(service\.(host|port).*|port\.\d+\..+)$/
 
@@ -54,8 +66,6 @@ export async function registryOfVariables(
   readFile: (path: string) => Buffer = readConfigFile,
 ): Promise<RegistryOfVariables> {
   const given = new GivenKeys(variables, readFile)
-  const method = given.take('authentication.method')
-  const isOpenInstead = method !== undefined && method.value.toUpperCase() !== 'NONE'
   if (!given.has(`${STORE}bootstrap.servers`)) {
     const source = sourceOf(`${PREFIX}KAFKASTORE_BOOTSTRAP_SERVERS`)
     throw new ConfigError(
@@ -65,30 +75,46 @@ export async function registryOfVariables(
       source,
     )
   }
-  const { isLoopback, port, hasTls, others } = listenerOf(given)
+  const { isLoopback, port, name, hasTls, others } = listenerOf(given)
   const settings = [
     ...KEYS.flatMap(([theirs, key]) => renamed(given.take(theirs), key)),
-    ...(hasTls ? tlsSettings(given) : []),
+    ...(hasTls ? tlsSettings(given, name) : []),
     ...ownSettings(variables),
   ]
   const properties = given.keys
     .filter((key) => key.startsWith(STORE) && CLIENT_KEYS.test(key.slice(STORE.length)))
     .map((key) => [key.slice(STORE.length), given.take(key)?.value ?? ''] as const)
   const timeoutMs = Number(given.take(`${STORE}timeout.ms`)?.value) || 0
+  const jaasFile = jaasFileOf({ KAFKA_OPTS: variables[`${PREFIX}OPTS`] }) ?? jaasFileOf(variables)
+  const readText = (path: string) => fileText(readFile(path))
+  const users = registryUsers((key) => given.take(key), jaasFile, readText)
+  if (users !== undefined) given.take('opts')
+  requireNoneIgnored(given)
   const client = await clientSettings(new Map(properties), readFile, {
     clientId: '',
     softwareVersion: version,
     // Confluent's default is too short for a transaction, and many setups set it explicitly.
     timeoutMs: Math.max(timeoutMs, CLIENT_TIMEOUT_MS),
-    jaasFile: jaasFileOf({ KAFKA_OPTS: variables[`${PREFIX}OPTS`] }) ?? jaasFileOf(variables),
+    jaasFile,
   })
   const { withoutEffect, moot } = given.unused()
-  const open = isOpenInstead
-    ? [`${PREFIX}AUTHENTICATION_METHOD (the registry is open to everybody)`]
-    : []
   return {
-    options: { host: isLoopback ? '127.0.0.1' : anyHost, port, hasTls, client, settings },
-    unused: { withoutEffect: [...open, ...withoutEffect, ...others], moot },
+    options: { host: isLoopback ? '127.0.0.1' : anyHost, port, hasTls, users, client, settings },
+    unused: { withoutEffect: [...withoutEffect, ...others], moot },
+  }
+}
+
+/** Throws `ConfigError` for a variable that asks for protection, and has not been taken. */
+function requireNoneIgnored(given: GivenKeys): void {
+  for (const { key, value, source } of given.left) {
+    const row = key.startsWith(STORE)
+      ? UNOBEYED_CLIENT_KEYS[key.slice(STORE.length)]
+      : UNOBEYED_REGISTRY_KEYS[key]
+    const meant = /^(none|false|plaintext)$/i.test(value) ? undefined : nearestWord(key, GUARDS)
+    const misspelt =
+      meant && meant !== key && `is no key, and would protect nothing. Write ${meant}`
+    const reason = row === undefined ? misspelt : whyUnobeyed(row, value)
+    if (reason) throw new ConfigError(key, '', reason, source)
   }
 }
 
@@ -123,14 +149,24 @@ class GivenKeys {
   take(key: string): Setting | undefined {
     this.#taken.add(key)
     const value = this.#values.get(key)
-    return value === undefined ? undefined : { key, value, source: sourceOf(this.#nameOf(key)) }
+    return value === undefined ? undefined : this.#settingOf(key, value)
+  }
+
+  /** The settings that have not been taken. */
+  get left(): Setting[] {
+    const left = [...this.#values].filter(([key]) => !this.#taken.has(key))
+    return left.map(([key, value]) => this.#settingOf(key, value))
   }
 
   unused(): UnusedVariables {
-    const left = this.keys.filter((key) => !this.#taken.has(key)).sort()
+    const left = this.left.map(({ key }) => key).sort()
     const names = (isMoot: boolean) =>
       left.filter((key) => MOOT.test(key) === isMoot).map((key) => this.#nameOf(key))
     return { withoutEffect: names(false), moot: names(true) }
+  }
+
+  #settingOf(key: string, value: string): Setting {
+    return { key, value, source: sourceOf(this.#nameOf(key)) }
   }
 
   #nameOf(key: string): string {
@@ -152,18 +188,26 @@ function listenerOf(given: GivenKeys) {
   return {
     isLoopback: host === 'localhost' || host === '127.0.0.1',
     port: Number(port),
+    name: name.toLowerCase(),
     hasTls: name.toLowerCase() === 'https' || protocols.includes(`${name.toLowerCase()}:https`),
     others: more.map((listener) => `${listener} in ${PREFIX}LISTENERS`),
   }
 }
 
-function tlsSettings(given: GivenKeys): Setting[] {
-  const older = given.take('ssl.client.auth')
+function tlsSettings(given: GivenKeys, listener: string): Setting[] {
+  const take = (key: string) => {
+    const ofAll = given.take(key)
+    const found = given.take(`listener.name.${listener}.${key}`) ?? ofAll
+    return found && { ...found, key }
+  }
+  const older = take('ssl.client.auth')
   const asked =
-    given.take('ssl.client.authentication') ??
+    take('ssl.client.authentication') ??
+    // This is its name in Bitnami's image.
+    take('client.authentication') ??
     (older && { ...older, value: older.value.toLowerCase() === 'false' ? 'none' : 'required' })
   return [
-    ...TLS_KEYS.flatMap((key) => given.take(key) ?? []),
+    ...TLS_KEYS.flatMap((key) => take(key) ?? []),
     ...renamed(asked && { ...asked, value: asked.value.toLowerCase() }, 'ssl.client.auth'),
   ]
 }

@@ -24,6 +24,8 @@ const PROPERTIES: ReadonlySet<string> = new Set([
   'ssl.keystore.key',
   'ssl.keystore.certificate.chain',
   'ssl.truststore.certificates',
+  'ssl.enabled.protocols',
+  'ssl.cipher.suites',
   'ssl.endpoint.identification.algorithm',
   'sasl.mechanism',
   'sasl.username',

@@ -4,6 +4,7 @@ import { type Alteration, alterConfigs } from '../../config/alter.ts'
 import { type BrokerConfig, isKnownKey, validateDynamic } from '../../config/broker-config.ts'
 import { validateClientMetrics } from '../../config/client-metrics.ts'
 import { tooShortSession, validateGroupConfig } from '../../config/group-config.ts'
+import { whyIgnored } from '../../config/ignored-protection.ts'
 import {
   brokerKeyRows,
   clientMetricsKeyRows,
@@ -226,7 +227,7 @@ function refusalOf(
     case 'client metrics':
       return validateClientMetrics(name, value, budget)
     case 'broker':
-      if (!isKnownKey(name)) return undefined
+      if (!isKnownKey(name)) return whyIgnored(name, value)
       if (STORE_KEY.test(name))
         return `can only be changed for a listener, as listener.name.NAME.${name}`
       if (name === 'advertised.listeners' && resource.name !== '') {
@@ -234,7 +235,10 @@ function refusalOf(
         if (!isAlone(config)) return 'cannot be changed while the node runs: it needs a restart'
         return advertisedProblem(config, value)
       }
-      return validateDynamic(resource.name === '' ? 'cluster' : 'broker', name, value)
+      return (
+        validateDynamic(resource.name === '' ? 'cluster' : 'broker', name, value) ??
+        whyIgnored(name, value)
+      )
   }
 }
 

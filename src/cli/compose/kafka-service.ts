@@ -2,6 +2,7 @@
 import { posix } from 'node:path'
 import { errorText } from '../../base/error-text.ts'
 import { topicsWithReplicas } from '../../config/create-topics.ts'
+import { guardsOf } from '../../config/service-variables.ts'
 import { type LoadedConfig, loadConfig } from '../load-config.ts'
 import type { StartFlags } from '../options.ts'
 import { parseServe } from '../parse-serve.ts'
@@ -64,14 +65,21 @@ export function kafkaService(
       config.notices.unknown.find(({ key }) => key === 'zookeeper.connect')?.value ??
       (config.isSet('node.id') ? image.zooKeeper?.(given) : undefined))
   const { KAFKA_CREATE_TOPICS: list = '', KAFKA_CREATE_TOPICS_SEPARATOR: separator } = variables
+  const unguarded = (portKey: Parameters<typeof guardsOf>[0], ports: readonly number[] = []) => {
+    const [guard] = guardsOf(portKey, given)
+    if (guard === undefined || ports.length === 0) return ports
+    const { place } = container.variables.get(guard.name) ?? container
+    notes.warn(place, `the service on port ${ports} is left out: it needs TLS or a login`)
+    return []
+  }
   return {
     container,
     config,
     firstId: zooKeeper === undefined ? 1 : FIRST_GENERATED_ID,
     seeds: [],
     zooKeeper,
-    registryPorts: image.registryPorts ?? [],
-    proxyPorts: image.proxyPorts ?? [],
+    registryPorts: unguarded('ottla.schema.registry.port', image.registryPorts),
+    proxyPorts: unguarded('ottla.http.port', image.proxyPorts),
     topics: [
       ...topicsWithReplicas(list, separator),
       ...loaded.spec.topics.map((topic) => ({ replicationFactor: -1, ...topic })),

@@ -4,6 +4,7 @@ import { posix, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { BrokerConfig, keyOfListenerKey } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
+import { requireProtection, whyIgnored } from '../../config/ignored-protection.ts'
 import { brokerKeyRows } from '../../config/keys.ts'
 import { type ListenerConfig, usesSasl, usesTls } from '../../config/listeners.ts'
 import { configuredJaas } from '../../security/sasl/configured-jaas.ts'
@@ -22,7 +23,6 @@ const CLIENT_AUTH = 'ssl.client.auth'
 const JAAS_FILE = 'ottla.sasl.jaas.file'
 const KEY_SET = 'sasl.oauthbearer.jwks.endpoint.url'
 const HANDLER = 'sasl.server.callback.handler.class'
-const KAFKAS_OWN = 'org.apache.kafka.common.security.'
 
 /** Whether a key is the port of a service, or of the metrics. */
 export function isPortKey(key: string): boolean {
@@ -42,7 +42,7 @@ export function keptSettings({ container, config }: BrokerService, notes: Notes)
     const row = brokerKeyRows.get(key)
     const isFile = STORES.some((store) => store === key) || key === KEY_SET
     const value = isFile ? onThisMachine(container, setting.value) : setting.value
-    const isForeign = key === HANDLER && !setting.value.startsWith(KAFKAS_OWN)
+    const isForeign = key === HANDLER && whyIgnored(key, setting.value) !== undefined
     // The type of a store is moot only because its content tells it.
     const isIdle = row === undefined || (row.effect !== undefined && !key.endsWith('store.type'))
     if (value === undefined || isForeign || isIdle || OUTSIDE.test(key)) {
@@ -51,6 +51,17 @@ export function keptSettings({ container, config }: BrokerService, notes: Notes)
     }
     return { key: setting.key, value, source: placeOf(container, setting.source) }
   })
+}
+
+/**
+ * Throws `ConfigError` if a protection of the service would be left out, unless --set overrides it.
+ * A handler of logins is exempt, since its mechanism is left out with it.
+ */
+export function requireKeptProtection({ config }: BrokerService, given: readonly Setting[]): void {
+  const settings = [...config.settings, ...config.notices.unknown].filter(
+    ({ key }) => !key.endsWith(HANDLER) && !given.some((setting) => setting.key === key),
+  )
+  requireProtection(config, settings)
 }
 
 /** Translates the path, or the `file:` URL, of a file in the container. */
@@ -95,9 +106,11 @@ export function securityOf(
   const handler = config.getFor(name, HANDLER, 'oauthbearer.')
   const isUnsigned = keySet === null && (handler?.includes('UnsecuredValidator') ?? true)
   const hasKeys = keySet !== null && (isGiven(KEY_SET) || onThisMachine(container, keySet))
-  const offered = wanted.filter((it) =>
-    it === 'OAUTHBEARER' ? isUnsigned || hasKeys : /^(PLAIN|SCRAM-SHA-(256|512))$/.test(it),
-  )
+  const offered = wanted.filter((it) => {
+    if (whyIgnored(HANDLER, config.getFor(name, HANDLER, `${it.toLowerCase()}.`) ?? ''))
+      return false
+    return it === 'OAUTHBEARER' ? isUnsigned || hasKeys : /^(PLAIN|SCRAM-SHA-(256|512))$/.test(it)
+  })
   const others = wanted.filter((it) => !offered.includes(it))
   if (offered.length === 0) return `its login by ${others.join(' or ')} needs another server`
   notes.list('SASL mechanisms left out', ...others)

@@ -22,7 +22,13 @@ import { clusterIdOf, clustersOf, isAt, type Member } from './clusters.ts'
 import type { ListFolder } from './container.ts'
 import { hostListeners, type Unusable } from './host-listeners.ts'
 import { HostPorts } from './host-ports.ts'
-import { isPortKey, keptSettings, nameOf, OF_THE_PLAN } from './local-settings.ts'
+import {
+  isPortKey,
+  keptSettings,
+  nameOf,
+  OF_THE_PLAN,
+  requireKeptProtection,
+} from './local-settings.ts'
 import { clientPropertiesOf, nodeSettings, type PlacedCluster } from './node-settings.ts'
 import { located, Notes } from './notes.ts'
 import { type ProjectChoice, readProject } from './project.ts'
@@ -213,9 +219,12 @@ async function planCluster(
     }
     const own = [...keptSettings(member, notes), ...(await servicePorts(member, planning))]
     const settings = nodeSettings(placed, node, [...own, ...given])
-    await requireSecurity(settings, world).catch((error: unknown) => {
+    try {
+      requireKeptProtection(member, given)
+      await requireSecurity(settings, world)
+    } catch (error) {
       throw located(container, error)
-    })
+    }
     const { host, port } = listeners[0] ?? forBrokers ?? forQuorum!
     const facts = {
       controllerPort: forQuorum?.port ?? 0,

@@ -23,6 +23,7 @@ const KEYS = [
   ['delete_retention_ms', 'log.retention.ms'],
   ['log_retention_ms', 'log.retention.ms'],
   ['log_cleanup_policy', 'log.cleanup.policy'],
+  ['audit_enabled', 'ottla.audit.log.enable'],
   ['group_initial_rebalance_delay', 'group.initial.rebalance.delay.ms'],
 ] as const
 /** The flags that set addresses, with the variable and the property that do the same. */
@@ -205,7 +206,7 @@ function listOf(addresses: readonly Address[]): Variable | undefined {
 
 /** Returns the settings for SASL, TLS and ACLs. */
 function securitySettings(given: Given, listeners: readonly Address[], container: Container) {
-  const isOn = (name: string) => given.take(name)?.value.toLowerCase() === 'true'
+  const isOn = (name: string) => /^(true|yes|on|y)$/i.test(given.take(name)?.value ?? '')
   const hasSasl = isOn('enable_sasl')
   const values = new Map<string, string>()
   const protocols = listeners.map(({ name, place }, index) => {
@@ -225,11 +226,17 @@ function securitySettings(given: Given, listeners: readonly Address[], container
     pem('keystore.key', 'key_file')
     pem('keystore.certificate.chain', 'cert_file')
     pem('truststore.certificates', 'truststore_file')
+    const revoked = hasTls ? given.take(`${tls}.crl_file`) : undefined
+    if (revoked !== undefined) {
+      throw refusal(revoked.place, `${container.name}: crl_file is not supported. Remove it`)
+    }
     if (isOn(`${tls}.require_client_auth`)) values.set(`${prefix}.client.auth`, 'required')
     const login = method === 'sasl' || (hasSasl && method !== 'none') ? 'SASL_' : ''
     return `${listenerName(name)}:${login}${hasTls ? 'SSL' : 'PLAINTEXT'}`
   })
   values.set('listener.security.protocol.map', protocols.join(','))
+  if (given.take('tls_min_version')?.value === 'v1.3')
+    values.set('ssl.enabled.protocols', 'TLSv1.3')
   const list = (name: string) =>
     given.elements(name).flatMap((path) => given.take(path)?.value ?? [])
   const wanted = list('sasl_mechanisms')

@@ -1,10 +1,6 @@
 // Reads a service of a Schema Registry, with the code by which Ottla's image reads it.
 import { resolve } from 'node:path'
-import { jaasFileOf } from '../../config/jaas-file.ts'
-import { parseProperties } from '../../config/properties.ts'
-import { splitList } from '../../config/value.ts'
 import type { Standalone } from '../../launch/standalone.ts'
-import { JaasError, parseJaasFile } from '../../security/sasl/jaas.ts'
 import { hostsIn } from './broker-service.ts'
 import type { Container } from './container.ts'
 import { LOOPBACK } from './host-ports.ts'
@@ -16,8 +12,8 @@ export type Registry = Omit<Standalone, 'failed'>
 const PREFIX = 'SCHEMA_REGISTRY_'
 /** The variables that lead to the cluster. Bitnami's image has the last one. */
 const SERVERS = ['KAFKASTORE_BOOTSTRAP_SERVERS', 'KAFKASTORE_CONNECTION_URL', 'KAFKA_BROKERS']
-/** The variables, after `PREFIX`, for the login at the cluster and for the logins of clients. */
-const OF_LOGINS = /^(KAFKASTORE_(SECURITY|SASL|SSL)_|AUTHENTICATION_(METHOD|REALM|ROLES)$)/
+/** The variables, after `PREFIX`, for the login at the cluster. */
+const OF_LOGIN = /^KAFKASTORE_(SECURITY|SASL|SSL)_/
 
 /** Returns the hosts at which a registry looks for its cluster. */
 export function storeHostsOf({ variables }: Container): string[] {
@@ -47,16 +43,14 @@ export async function registryService(
   notes: Notes,
 ): Promise<Registry> {
   const all = [...container.variables].map(([name, { value }]) => [name, value] as const)
-  const isReplaced = (name: string) => SERVERS.includes(name) || OF_LOGINS.test(name)
+  const isReplaced = (name: string) => SERVERS.includes(name) || OF_LOGIN.test(name)
   const own = all.filter(
     ([name]) => name.startsWith(PREFIX) && !isReplaced(name.slice(PREFIX.length)),
   )
   const read = (path: string) => Buffer.from(container.read(path, container.place))
   const { options, unused } = await registryOf(client, Object.fromEntries(own), read)
-  const users = usersOf(container)
   const foreign = all.map(([name]) => name).filter((name) => !name.startsWith(PREFIX))
-  const moot = unused.moot.filter((name) => users === undefined || name !== `${PREFIX}OPTS`)
-  notes.leaveOut('settings', ...unused.withoutEffect, ...moot, ...foreign)
+  notes.leaveOut('settings', ...unused.withoutEffect, ...unused.moot, ...foreign)
   const settings = options.settings.map((setting) => {
     if (!setting.key.endsWith('store.location')) return setting
     const path = container.hostPathOf(setting.value)
@@ -64,33 +58,5 @@ export async function registryService(
     const cause = `${container.name}: ${setting.value} is not mounted from this machine`
     throw refusal(container.place, cause)
   })
-  return { ...options, settings, users }
-}
-
-/** Returns the users of basic authentication, from the password file that the JAAS file names. */
-function usersOf(container: Container): Map<string, string> | undefined {
-  const variable = (name: string) => container.variables.get(PREFIX + name)
-  const { value: method = '', place = '' } = variable('AUTHENTICATION_METHOD') ?? {}
-  if (/^(NONE)?$/i.test(method)) return undefined
-  const refuse = (cause: string) => refusal(place, `${container.name}: ${cause}`)
-  const jaasFile = jaasFileOf({ KAFKA_OPTS: variable('OPTS')?.value })
-  if (method.toUpperCase() !== 'BASIC' || jaasFile === undefined) {
-    throw refuse(`only the login BASIC is supported, with a JAAS file in ${PREFIX}OPTS`)
-  }
-  let file: string | undefined
-  try {
-    const realms = parseJaasFile(container.read(jaasFile, place))
-    file = realms.get(variable('AUTHENTICATION_REALM')?.value ?? '')?.[0]?.options.get('file')
-  } catch (error) {
-    throw error instanceof JaasError ? refuse(`${jaasFile} ${error.message}`) : error
-  }
-  if (file === undefined) throw refuse(`the realm in ${jaasFile} names no file of passwords`)
-  const allowed = splitList(variable('AUTHENTICATION_ROLES')?.value ?? '*')
-  const users = parseProperties(container.read(file, place)).flatMap(({ key, value }) => {
-    const [password = '', ...roles] = splitList(value)
-    if (/^(MD5|OBF|CRYPT):/.test(password)) throw refuse(`the password of ${key} is not plain text`)
-    const mayLogIn = allowed.some((role) => role.startsWith('*') || roles.includes(role))
-    return mayLogIn ? [[key, password] as const] : []
-  })
-  return new Map(users)
+  return { ...options, settings }
 }

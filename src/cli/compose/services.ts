@@ -11,6 +11,9 @@ import { hasKnownImage, kindsOf, usesKafkasTools } from './service-kinds.ts'
 import { type ReadFile, refusal } from './values.ts'
 
 const UNSET = 'variables that are not set, and count as empty'
+/** Matches the text of a setting that turns on a login, TLS or ACLs. */
+const PROTECTS =
+  /authorizer\.class\.name=\w|ssl\.client\.auth=required|[^.]listeners=S(ASL|SL)|(enable_sasl|_enable_authorization): true/
 const EDITOR = /^(sed|awk|envsubst|tee|yq|cat)$/
 
 export interface Services {
@@ -105,9 +108,15 @@ function requireUsable(container: Container, notes: Notes): void {
   const isPlain =
     commands.length === 1 && /^(redpanda|rpk|kafka-server-start)/.test(commands[0]!.program)
   if (commands.length > 0 && !isPlain) notes.list('commands are read, but not run', name)
-  const edit = commands.find(({ program, words }) => {
+  const edits = commands.filter(({ program, words }) => {
     return EDITOR.test(program) && words.some((word) => /\.(properties|ya?ml|conf)\b/.test(word))
   })
+  const guard = edits.find(({ words }) => PROTECTS.test(words.join(' ')))
+  if (guard !== undefined) {
+    const cause = `${name} would lack the protection that ${guard.program} writes`
+    throw refusal(guard.place, `${cause}; put it into a variable or a mounted file`)
+  }
+  const [edit] = edits
   if (edit !== undefined) {
     notes.warn(
       edit.place,

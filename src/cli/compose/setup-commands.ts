@@ -25,6 +25,7 @@ import {
   rpkTopic,
   type Target,
 } from './topic-commands.ts'
+import { refusal } from './values.ts'
 
 /** The most doubts about one service that are shown. */
 const MAX_DOUBTS = 5
@@ -39,6 +40,7 @@ const OF_CONNECTION = [
 /** Matches the commands of Kafka's tools and of rpk that change a cluster. */
 const CHANGES =
   / --(create|alter|add|add-scram|delete|remove|execute)[ =]|-producer| (topic (create|delete|produce|alter-config|add-partitions)|(acl|user|role) (create|delete)|config (set|import)|quotas (alter|import)) /
+const RPK_PROTECTS = /(enable_sasl|kafka_enable_authorization|audit_enabled)[ =]true/
 const RPK_OPTIONS = optionTable(
   'X|config-opt= brokers= config= profile= user= password= sasl-mechanism= api-urls= tls-enabled tls-cert= tls-key= tls-truststore= v|verbose d|dry if-not-exists no-confirm regex ' +
     'p|partitions= r|replicas= c|topic-config= s|set= delete= n|num= new-username= new-password= mechanism= add= name= default= ' +
@@ -78,8 +80,13 @@ export async function runSetups(
     if (container === undefined) return
     waiting.delete(name)
     for (const other of container.dependencies) await run(other)
-    const tool = (command: Command) => answerTo(command, name, clusterAt, notes)
+    let refused: UsageError | undefined
+    const tool = (command: Command) => {
+      refused ??= refusalOf(command, name)
+      return answerTo(command, name, clusterAt, notes)
+    }
     const { doubts, isSetup } = await container.runAll({ ...world, tool })
+    if (refused !== undefined) throw refused
     // The tools of a broker's image suggest that its unknown script uses them.
     const mayBeSetup =
       isSetup ||
@@ -93,6 +100,15 @@ export async function runSetups(
     }
   }
   for (const { name } of containers) await run(name)
+}
+
+/** Refuses a command that would protect a running Redpanda, which would stay open without it. */
+function refusalOf({ words, place }: Command, service: string): UsageError | undefined {
+  const line = words.join(' ')
+  const key = line.includes('config set ') ? RPK_PROTECTS.exec(line)?.[1] : undefined
+  if (key === undefined) return undefined
+  const way = `start the broker with --set redpanda.${key}=true instead`
+  return refusal(place, `${service}: rpk cannot set ${key} here; ${way}`)
 }
 
 /** Returns what a tool would answer, or undefined if the command is not one of a tool. */

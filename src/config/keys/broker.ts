@@ -415,14 +415,14 @@ export const brokerOnlyKeys = {
     scope: 'node',
     default: null,
     effect: 'none',
-    doc: 'A Java class that checks new topics. Java classes cannot be loaded.',
+    doc: 'A Java class that checks new topics. Java classes cannot be loaded, so a custom one is refused.',
   },
   'alter.config.policy.class.name': {
     type: 'class',
     scope: 'node',
     default: null,
     effect: 'none',
-    doc: 'A Java class that checks configuration changes. Java classes cannot be loaded.',
+    doc: 'A Java class that checks configuration changes. Java classes cannot be loaded, so a custom one is refused.',
   },
   'auto.leader.rebalance.enable': {
     type: 'boolean',

@@ -251,7 +251,7 @@ export const replicationKeys = {
     scope: 'node',
     default: null,
     effect: 'none',
-    doc: 'A Java class that decides quotas. Java classes cannot be loaded.',
+    doc: 'A Java class that decides quotas. Java classes cannot be loaded, so a custom one is refused.',
   },
   'ottla.replication.factor.cap.enable': {
     type: 'boolean',

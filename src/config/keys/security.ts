@@ -75,7 +75,7 @@ export const securityKeys = {
     scope: 'cluster',
     default: 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder',
     effect: 'none',
-    doc: 'A Java class that determines the principal of a connection. Java classes cannot be loaded.',
+    doc: 'A Java class that determines the principal of a connection. Java classes cannot be loaded, so a custom one is refused.',
   },
   'connections.max.reauth.ms': {
     type: 'long',
@@ -141,7 +141,7 @@ export const securityKeys = {
     type: 'class',
     scope: 'cluster',
     default: null,
-    doc: "A Java class that checks credentials. Java classes cannot be loaded. The name of Kafka's OAuthBearerUnsecuredValidatorCallbackHandler has the effect of ottla.sasl.oauthbearer.unsecured.",
+    doc: "A Java class that checks credentials. Java classes cannot be loaded, so a custom one is refused. The name of Kafka's OAuthBearerUnsecuredValidatorCallbackHandler has the effect of ottla.sasl.oauthbearer.unsecured.",
   },
   'sasl.client.callback.handler.class': {
     type: 'class',
@@ -405,7 +405,7 @@ export const securityKeys = {
     default: null,
     dynamic: 'broker',
     effect: 'none',
-    doc: 'A Java class that creates TLS connections. Java classes cannot be loaded.',
+    doc: 'A Java class that creates TLS connections. Java classes cannot be loaded, so a custom one is refused.',
   },
   'security.providers': {
     type: 'string',

@@ -25,8 +25,8 @@ export class ConnectionStringSasl implements SaslMechanisms {
     this.#login = new HttpLogin(clock, random)
   }
 
-  get maxSessionMs(): number {
-    return this.#users?.maxSessionMs ?? 0
+  maxSessionMsOf(mechanism: string): number {
+    return this.#users?.maxSessionMsOf(mechanism) ?? 0
   }
 
   get failureDelayMs(): number {

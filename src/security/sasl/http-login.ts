@@ -42,11 +42,11 @@ export class HttpLogin {
     return (await this.authenticate(client, mechanisms))?.name
   }
 
-  /** Like `userOf`, with the expiry of the credentials. */
+  /** Like `userOf`, with the expiry of the credentials and the limit on their session. */
   async authenticate(
     { authorization, login, remoteAddress }: HttpClient,
     mechanisms: SaslMechanisms,
-  ): Promise<Authenticated | undefined> {
+  ): Promise<(Authenticated & { readonly maxSessionMs: number }) | undefined> {
     if (authorization === undefined && login === undefined) return undefined
     const attempts = login ? withEachMechanism(login) : credentialsIn(authorization ?? '')
     const [first] = attempts
@@ -57,7 +57,7 @@ export class HttpLogin {
       if (user === undefined) continue
       // The salted passwords of failed mechanisms are cached too, as each login tries them first.
       salting.keep()
-      return user
+      return { maxSessionMs: mechanisms.maxSessionMsOf(credentials.mechanism), ...user }
     }
     if (mechanisms.failureDelayMs > 0) await pause(this.#clock, mechanisms.failureDelayMs)
     return undefined

@@ -65,7 +65,6 @@ export interface ListenerSaslOptions {
 
 const OFFERABLE = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
 type Mechanism = (typeof OFFERABLE)[number]
-const KAFKAS_OWN = 'org.apache.kafka.common.security.'
 
 /**
  * The SASL mechanisms of one listener, from its `sasl.…` keys. The constructor throws `ConfigError`
@@ -116,23 +115,6 @@ export class ListenerSasl implements SaslMechanisms {
       )
     }
     this.#tokens = this.names.includes('OAUTHBEARER') ? new ListenerTokens(options) : undefined
-    this.#reportHandlers()
-  }
-
-  /**
-   * Warns of custom callback handler classes, whose checks do not run here. This broker does what
-   * Kafka's own handlers do.
-   */
-  #reportHandlers(): void {
-    const { config, listener, logger } = this.#options
-    const key = 'sasl.server.callback.handler.class'
-    const handlers = this.names.map((name) =>
-      config.getFor(listener, key, `${name.toLowerCase()}.`),
-    )
-    for (const handler of new Set(handlers)) {
-      if (handler === null || handler.startsWith(KAFKAS_OWN)) continue
-      logger.warn({ listener, key, handler }, 'a key names a Java class, which cannot be loaded')
-    }
   }
 
   get configuredUsers(): readonly string[] {
@@ -140,8 +122,9 @@ export class ListenerSasl implements SaslMechanisms {
     return this.names.some((name) => name !== 'OAUTHBEARER') ? [...this.#ownUsers.keys()] : []
   }
 
-  get maxSessionMs(): number {
-    return this.#get('connections.max.reauth.ms')
+  maxSessionMsOf(mechanism: string): number {
+    const { config, listener } = this.#options
+    return config.getFor(listener, 'connections.max.reauth.ms', `${mechanism.toLowerCase()}.`)
   }
 
   get failureDelayMs(): number {

@@ -20,7 +20,7 @@ export interface SaslMechanisms {
    */
   passwordOf(login: string): KnownPassword | undefined
   /** Time in ms after which a connection must reauthenticate (KIP-368); 0 for never. */
-  readonly maxSessionMs: number
+  maxSessionMsOf(mechanism: string): number
   /** Delay in ms before a failure is reported. */
   readonly failureDelayMs: number
 }
@@ -28,7 +28,7 @@ export interface SaslMechanisms {
 /** For how many ms a login that begins now is valid on a connection; 0 for no limit. */
 export function lifetimeOf(
   expiresAtMs: number | undefined,
-  { maxSessionMs: most }: Pick<SaslMechanisms, 'maxSessionMs'>,
+  { maxSessionMs: most }: { readonly maxSessionMs: number },
   clock: Clock,
 ): number {
   if (expiresAtMs === undefined) return most
@@ -167,7 +167,8 @@ export class SaslSession {
     this.#firstMechanism ??= this.#mechanism
     this.#exchange = undefined
     this.#state = 'authenticated'
-    const lifetimeMs = lifetimeOf(expiresAtMs, this.#mechanisms, this.#clock)
+    const maxSessionMs = this.#mechanisms.maxSessionMsOf(this.#mechanism)
+    const lifetimeMs = lifetimeOf(expiresAtMs, { maxSessionMs }, this.#clock)
     this.#expiresAtMs =
       lifetimeMs === 0 ? Number.POSITIVE_INFINITY : this.#clock.monotonicMs() + lifetimeMs
     return lifetimeMs

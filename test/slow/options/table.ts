@@ -208,9 +208,9 @@ export const STARTS: readonly Record<string, Option>[] = [
           trial.entry.nodes,
         ),
     },
-    'create.topic.policy.class.name': {
-      spell: settings({ 'create.topic.policy.class.name': 'com.example.Policy' }),
-      ...prints(/^(?=.*not implemented).*create\.topic\.policy\.class\.name/m),
+    'kafka.metrics.reporters': {
+      spell: settings({ 'kafka.metrics.reporters': 'com.example.Reporter' }),
+      ...prints(/^(?=.*not implemented).*kafka\.metrics\.reporters/m),
     },
     'data-dir': {
       spell: keyed('--data-dir given', 'log.dirs', { storage: { dir: 'given' } }),

@@ -185,11 +185,30 @@ describe.runIf(HAS_GNU_TOOLS)('rpk redpanda start', () => {
     expect(stderr).toBe('redpanda-ports 18081:8081 18082:28082\n')
   })
 
-  it('warns that the passwords of Redpanda protect nothing', () => {
-    const { status, stderr } = start('--set redpanda.enable_sasl=true')
-    expect([status, stderr]).toEqual([
-      0,
-      expect.stringContaining('redpanda.enable_sasl protects nothing'),
-    ])
+  const tls = 'redpanda:\n  NAME:\n    - name: a\n      enabled: true'
+  it.each([
+    ['--set redpanda.enable_sasl=true', '', 'the command: enable_sasl=true'],
+    ['--set redpanda.kafka_enable_authorization true', '', 'kafka_enable_authorization true'],
+    ['-X redpanda.kafka_api[0].authentication_method=mtls_identity', '', 'mtls_identity'],
+    ['--set redpanda.kafka_api_tls=[{"name":"a","enabled":true}]', '', 'kafka_api_tls'],
+    ['--smp 1', 'redpanda:\n  enable_sasl: yes', 'redpanda.yaml: enable_sasl: yes'],
+    ['--smp 1', 'pandaproxy_api: [{authentication_method: "http_basic"}]', 'http_basic'],
+    ['--smp 1', tls.replace('NAME', 'kafka_api_tls'), 'kafka_api_tls'],
+    ['--smp 1', tls.replace('NAME', 'schema_registry_api_tls'), 'schema_registry_api_tls'],
+  ])('does not start an open server for %s %j', (flags, yaml, named) => {
+    expect(start(flags, {}, yaml)).toMatchObject({
+      status: 1,
+      stdout: '',
+      stderr: expect.stringContaining(`${named} would protect nothing here. Remove it`),
+    })
+  })
+
+  it('starts with settings that turn protection off', () => {
+    const yaml = `redpanda:
+  # enable_sasl: true
+  kafka_api: [{address: 0.0.0.0, port: 9092, authentication_method: none}]
+  kafka_api_tls: [{enabled: false}]
+  cloud_storage_enabled: true`
+    expect(start('--set redpanda.enable_sasl=false', {}, yaml).status).toBe(0)
   })
 })

@@ -135,7 +135,6 @@ describe('--set', () => {
       '--set: num.partiton is not a broker configuration; did you mean num.partitions?',
     ],
     ['zookeeper.conect=a', '--set: zookeeper.conect is not a broker configuration'],
-    ['sasl.oauthbearer.jwt.validator.class=my.Strict', 'tokens that it refuses would be accepted'],
     ['config.providers=env', 'can be set only in a properties file or an environment variable'],
     ['retention.ms=3', /^--set: retention\.ms is not a broker configuration/],
     ['wholly.unheard.of.key=3', '--set: wholly.unheard.of.key is not a broker configuration'],

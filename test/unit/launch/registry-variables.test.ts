@@ -68,11 +68,11 @@ describe("the variables of Confluent's registry", () => {
       PORT: 'tcp://10.0.0.1:8081',
       LISTENERS: 'http://:1,http://:2',
       LEADER_ELIGIBILITY: 'false',
-      KAFKASTORE_SSL_CIPHER_SUITES: 'x',
+      KAFKASTORE_SSL_PROTOCOL: 'x',
     })
     expect(unused).toEqual({
       withoutEffect: [
-        'SCHEMA_REGISTRY_KAFKASTORE_SSL_CIPHER_SUITES',
+        'SCHEMA_REGISTRY_KAFKASTORE_SSL_PROTOCOL',
         'SCHEMA_REGISTRY_LEADER_ELIGIBILITY',
         'http://:2 in SCHEMA_REGISTRY_LISTENERS',
       ],
@@ -80,10 +80,53 @@ describe("the variables of Confluent's registry", () => {
     })
   })
 
-  it('warn that a registry with passwords is open here', async () => {
-    const { unused } = await ofVariables({ AUTHENTICATION_METHOD: 'BASIC' })
-    expect(unused.withoutEffect).toEqual([
-      'SCHEMA_REGISTRY_AUTHENTICATION_METHOD (the registry is open to everybody)',
-    ])
+  it('make it ask for the passwords of a JAAS realm', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'ottla-registry-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const [jaas, users] = [join(folder, 'jaas'), join(folder, 'users')]
+    writeFileSync(jaas, `R { M required file=${JSON.stringify(users)}; };`)
+    writeFileSync(users, 'ann: a,admin\nbob: b,guest')
+    const { url } = await started({
+      AUTHENTICATION_METHOD: 'BASIC',
+      AUTHENTICATION_REALM: 'R',
+      AUTHENTICATION_ROLES: 'admin',
+      OPTS: `-Djava.security.auth.login.config=${jaas}`,
+    })
+    const statuses = ['', 'ann:a', 'ann:b', 'bob:b'].map(async (login) => {
+      const headers = login === '' ? {} : { authorization: `Basic ${btoa(login)}` }
+      return (await fetch(`${url}/subjects`, { headers })).status
+    })
+    expect(await Promise.all(statuses)).toEqual([401, 200, 401, 401])
+  })
+
+  it.each(['LISTENER_NAME_HTTPS_SSL_CLIENT_AUTHENTICATION', 'CLIENT_AUTHENTICATION'])(
+    'make it ask for certificates by %s',
+    async (name) => {
+      const { options } = await ofVariables({ LISTENERS: 'https://:0', [name]: 'REQUIRED' })
+      expect(options.settings).toMatchObject([{ key: 'ssl.client.auth', value: 'required' }])
+    },
+  )
+
+  it.each([
+    ['AUTHENTICATION_METHOD', 'BASIC', 'needs SCHEMA_REGISTRY_OPTS=-Djava'],
+    ['AUTHENTICATION_METHOD', 'BEARER', 'only BASIC'],
+    ['AUTHENTICATION_METHODS', 'BASIC', 'Write authentication.method'],
+    [
+      'RESOURCE_EXTENSION_CLASS',
+      'io.confluent.a.SchemaRegistrySecurityResourceExtension',
+      'Remove',
+    ],
+    ['KAFKASTORE_SSL_PROVIDER', 'BCJSSE', 'Remove it'],
+  ])('stop the start at %s=%s', async (name, value, way) => {
+    await expect(ofVariables({ [name]: value })).rejects.toThrow(new RegExp(`${name}: .*${way}`))
+  })
+
+  it('may name the extensions that guard nothing', async () => {
+    const classes = [
+      'io.confluent.kafka.schemaregistry.rulehandler.RuleSetResourceExtension',
+      'io.confluent.dekregistry.DekRegistryResourceExtension',
+    ]
+    const { unused } = await ofVariables({ RESOURCE_EXTENSION_CLASS: classes.join() })
+    expect(unused.withoutEffect).toEqual(['SCHEMA_REGISTRY_RESOURCE_EXTENSION_CLASS'])
   })
 })

@@ -35,6 +35,8 @@ export async function sourceProperties(
     'ssl.keystore.key': tls?.identity?.privateKey,
     'ssl.keystore.certificate.chain': tls?.identity?.certificateChain,
     'ssl.truststore.certificates': tls?.trusted,
+    'ssl.enabled.protocols': tls?.protocols.length === 1 ? tls.protocols[0] : undefined,
+    'ssl.cipher.suites': tls?.cipherSuites.join() || undefined,
     'ssl.endpoint.identification.algorithm': verifiesHostName ? undefined : '',
     ...saslProperties(sasl),
   }).flatMap(([key, value]): Entries => (value === undefined ? [] : [[key, value]]))

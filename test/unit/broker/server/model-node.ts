@@ -75,7 +75,7 @@ export class ModelNode {
       names: ['PLAIN'],
       begin: () => ({ step: () => ({ token: Buffer.alloc(0), authenticated: { name: 'ann' } }) }),
       passwordOf: () => undefined,
-      maxSessionMs: 0,
+      maxSessionMsOf: () => 0,
       failureDelayMs: 0,
     })
     const options = {

@@ -255,6 +255,12 @@ describe('reauthentication (KIP-368)', () => {
     expect(log.map(({ fields }) => fields['reason'])).toContain('session expired')
   })
 
+  test('a mechanism of a listener may have its own limit', async () => {
+    const key = 'listener.name.sasl_plaintext.plain.connections.max.reauth.ms'
+    const client = await authenticated(await start({ [key]: '5000' }))
+    expect(tokenResponse(client.frames[1]!)).toMatchObject({ sessionLifetimeMs: 5000 })
+  })
+
   test('a large request on an expired session is logged as that', async () => {
     const broker = await start({ 'connections.max.reauth.ms': '100' })
     clock.freeze()

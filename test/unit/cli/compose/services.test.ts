@@ -227,7 +227,46 @@ describe('security', () => {
     expect(registries).toMatchObject([
       { host: '127.0.0.1', port: 81, users: new Map([['ann', 'a']]) },
     ])
-    await expect(planned(text.replace('BASIC', 'BEARER'))).rejects.toThrow('line 11: schemas: only')
+    await expect(planned(text.replace('BASIC', 'BEARER'))).rejects.toThrow(
+      'line 11: schemas: authentication.method=BEARER is not supported',
+    )
+  })
+
+  it.each([
+    [environment('PRINCIPAL_BUILDER_CLASS=my.Own'), 'line 5: kafka: principal.builder.class names'],
+    [environment('AUTHORIZER_CLASS=my.Own'), 'Write authorizer.class.name'],
+    [environment('LISTENER_NAME_OTHER_SSL_CLIENT_AUTH=required'), 'names no listener'],
+    [
+      sasl('SASL_ENABLED_MECHANISMS=SCRAM-SHA-256', 'SASL_SERVER_CALLBACK_HANDLER_CLASS=my.Own'),
+      'its login by SCRAM-SHA-256 needs another server',
+    ],
+    [
+      ['command: sh -c "sed -i \'1a authorizer.class.name=A\' a.properties; kafka-server-start a"'],
+      'would lack the protection that sed writes',
+    ],
+    [
+      [
+        'image: redpandadata/redpanda',
+        'command: sh -c "rpk redpanda config set redpanda.enable_sasl true; rpk redpanda start"',
+      ],
+      'start the broker with --set redpanda.enable_sasl=true',
+    ],
+  ])('is never left out with a setting: %#', async (lines, cause) => {
+    await expect(planned(kafka(...lines))).rejects.toThrow(cause)
+  })
+
+  it('may be overridden with --set', async () => {
+    const text = kafka(...environment('PRINCIPAL_BUILDER_CLASS=my.Own'))
+    expect((await planned(text, { set: ['principal.builder.class='] })).ids).toEqual([[1]])
+  })
+
+  it('of a REST Proxy leaves out its port', async () => {
+    const lines = ['image: confluentinc/confluent-local', 'ports: ["9092:9092", "82:8082"]']
+    const { notes } = await planned(
+      kafka(...lines, ...environment('REST_AUTHENTICATION_METHOD=BASIC')),
+    )
+    expect(notes).toContain('the service on port 8082 is left out')
+    expect(notes).toContain('ports left out: 82')
   })
 })
 

@@ -597,18 +597,6 @@ describe('at startup', () => {
   ])('%s is refused', async (_, keys, reason) => {
     await expect(start(keys)).rejects.toThrow(reason)
   })
-
-  test("a Java class that cannot check tokens is named in the log, unlike Kafka's own", async () => {
-    const key = 'listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class'
-    const own = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler'
-    for (const handler of [own, 'com.example.StrictValidator']) {
-      await startWithFile({ [key]: handler })
-    }
-    const named = log.flatMap(({ level, fields }) =>
-      level === 'warn' && 'handler' in fields ? [fields['handler']] : [],
-    )
-    expect(named).toEqual(['com.example.StrictValidator'])
-  })
 })
 
 describe.each(['audience', 'issuer'])('without an expected %s', (claim) => {
