@@ -162,7 +162,7 @@ function noBrokerNotes({ hasAdminPort, hasPassed }: Outcome): string[] {
   return [
     warning,
     `  If the build cannot find it, run this with the build's settings: ${installCommand()}`,
-    '  It needs Java 17, and for @EmbeddedKafka spring-kafka 3.1 (Spring Boot 3.2) or later.',
+    '  It needs Java 25, and for @EmbeddedKafka spring-kafka 3.1 (Spring Boot 3.2) or later.',
   ]
 }
 
