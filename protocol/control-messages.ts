@@ -43,8 +43,13 @@ export const LeaseOutcome = {
   unordered: 2,
 } as const
 
-/** Value of `version` in requests and responses: the set of messages that this node supports. */
-const VERSION = 1
+declare const OTTLA_VERSION: string | undefined
+
+/** Value of `version` in messages: the minor number of this release, or 0 for the sources. */
+export const CONTROL_VERSION =
+  typeof OTTLA_VERSION === 'undefined' ? 0 : Number(OTTLA_VERSION.split('.')[1])
+/** What all releases up to 0.8.0 send as `version`. */
+export const SHARED_CONTROL_VERSION = 1
 
 export function encodeControlRequest(
   body: ControlRequestBody,
@@ -52,7 +57,7 @@ export function encodeControlRequest(
   senderId: number,
 ): Buffer {
   // After a spread, further properties would give each message a hidden class of its own.
-  const message = Object.assign({}, body, { version: VERSION, clusterId, senderId })
+  const message = Object.assign({}, body, { version: CONTROL_VERSION, clusterId, senderId })
   return asBuffer(ottla.control.ControlRequest.encode(message).finish())
 }
 
@@ -62,7 +67,7 @@ export function decodeControlRequest(bytes: Buffer): ControlRequest {
 }
 
 export function encodeControlResponse(body: ControlResponseBody): Buffer {
-  const message = Object.assign({}, body, { version: VERSION })
+  const message = Object.assign({}, body, { version: CONTROL_VERSION })
   // A view of the writer's memory, which saves a copy of leased records.
   return asBuffer(ottla.control.ControlResponse.encode(message).finish(true))
 }

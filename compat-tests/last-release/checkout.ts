@@ -5,12 +5,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RELEASES } from '../../test/releases/archives.ts'
 import { newestOf, root } from '../runner/checkout.ts'
-import { installOnce, ToolchainMissing, toolsFolder } from '../runner/toolchains.ts'
+import { download } from '../runner/download.ts'
+import { installOnce, quietNpm, ToolchainMissing, toolsFolder } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 
-export function lastRelease(): string {
+function newestRelease(releases: readonly string[]): string {
   try {
-    return newestOf(RELEASES)
+    return newestOf(releases)
   } catch {
     throw new ToolchainMissing(
       'this clone lacks the commits of the releases: git fetch --unshallow',
@@ -18,23 +19,33 @@ export function lastRelease(): string {
   }
 }
 
-/** Writes the files of a commit into a folder, which borrows the packages of this checkout. */
+export function lastRelease(): string {
+  return newestRelease(RELEASES)
+}
+
 function unpack(commit: string, folder: string): void {
   const archive = join(folder, 'release.tar')
   execFileSync('git', ['archive', `--output=${archive}`, commit], { cwd: root })
   execFileSync('tar', ['-xf', archive], { cwd: folder })
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
 }
 
-/** Returns the program of the last release, which it builds on first use. */
-export function lastReleaseMain(): string {
-  const commit = lastRelease()
-  const folder = installOnce(`ottla-${commit}`, (target) => {
+/** Returns the folder of a release, which it builds on first use with the packages of its lock. */
+function builtRelease(commit: string): string {
+  return installOnce(`release-${commit}`, (target) => {
     unpack(commit, target)
+    download('npm', ['ci', ...quietNpm], target)
     execFileSync('npm', ['run', 'build'], { cwd: target })
-    rmSync(join(target, 'node_modules'))
   })
-  return join(folder, 'dist/main.js')
+}
+
+export function lastReleaseMain(): string {
+  return join(builtRelease(lastRelease()), 'dist/main.js')
+}
+
+/** Returns the program of the release before the last one, which today's nodes refuse. */
+export function olderReleaseMain(): string {
+  const last = lastRelease()
+  return join(builtRelease(newestRelease(RELEASES.filter((it) => it !== last))), 'dist/main.js')
 }
 
 /** Returns the folder of the copy, which is removed when this process ends. */
@@ -42,6 +53,7 @@ export function releaseWithTodaysPackage(commit: string): string {
   const folder = mkdtempSync(join(tmpdir(), `ottla-${commit}-`))
   process.on('exit', () => rmSync(folder, { recursive: true }))
   unpack(commit, folder)
+  symlinkSync(join(builtRelease(commit), 'node_modules'), join(folder, 'node_modules'))
   symlinkSync(toolsFolder, join(folder, 'compat-tests/.tools'))
   execFileSync('npm', ['run', 'generate'], { cwd: folder })
 

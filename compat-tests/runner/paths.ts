@@ -62,6 +62,11 @@ export const MIRROR = [
   ...own('mirror/'),
 ]
 export const RELEASE = [...PACKAGE, 'test/releases/', ...own('last-release/')]
+export const OLDER_NODES = [
+  ...broker('peer/', 'quorum/', 'controller/', 'older-callers.ts', 'recent-nodes.ts'),
+  'protocol/control',
+  ...own('last-release/'),
+]
 export const LOG = [...broker('log/'), 'src/records/']
 export const SIMULATION = ['src/env/scheduler.ts', 'test/sim/']
 export const CRASHES = [...LOG, ...REPLICATION, ...broker('tiered/'), ...SIMULATION]

@@ -17,7 +17,7 @@ import { nodeSdks, pythonSdk } from '../iot-hub/toolchain.ts'
 import { boto3, javaSdkClassPath, kclClassPath, moto } from '../kinesis/toolchain.ts'
 import { kubernetes } from '../kubernetes/toolchain.ts'
 import { pyarrow, readersPython } from '../lake/toolchain.ts'
-import { lastRelease, lastReleaseMain } from '../last-release/checkout.ts'
+import { lastReleaseMain, olderReleaseMain } from '../last-release/checkout.ts'
 import { VERSIONS } from '../like/versions.ts'
 import { mosquitto, pahoPython } from '../mqtt/toolchain.ts'
 import { nodeAppModules } from '../node-apps/toolchain.ts'
@@ -750,11 +750,15 @@ const release: readonly Row[] = [
     ['examples/cdc/', 'src/services/connect/', ...own('cdc/')],
     'cdc/cdc.ts',
   ),
+  tests('tests-older-nodes', paths.OLDER_NODES, () => ({
+    OTTLA_FORMER_MAIN: lastReleaseMain(),
+    OTTLA_OLDER_MAIN: olderReleaseMain(),
+  })),
   script(
     'release-kafkajs',
     "the suite of kafkajs of the last release, against today's package",
     [...paths.CLIENT, ...paths.RELEASE],
-    [lastRelease],
+    [lastReleaseMain],
     'last-release/last-release.ts',
     'kafkajs',
   ),
@@ -762,7 +766,7 @@ const release: readonly Row[] = [
     'release-examples',
     "the examples of the last release, against today's package",
     [...below('src', 'cli/', 'embed/', 'gateways/', 'services/'), ...paths.RELEASE],
-    [lastRelease, examplePython, exampleRepository, postgres],
+    [lastReleaseMain, examplePython, exampleRepository, postgres],
     'last-release/last-release.ts',
     'examples',
   ),

@@ -24,6 +24,7 @@ export const TEST_GROUPS: Readonly<Record<string, readonly string[]>> = {
   'tests-procedures': ['slow/operations/procedures', 'slow/operations/reader', 'slow/cli/backup'],
   'tests-secured': ['operator/secured/'],
   'tests-secured-years': ['operator/secured/years'],
+  'tests-older-nodes': ['slow/older-nodes'],
   'tests-hostile': ['hostile/', 'fuzz/', 'access/'],
   'tests-cli': ['unit/cli/'],
   'tests-import-restore': ['unit/cli/import/', 'unit/cli/restore/'],

@@ -76,6 +76,7 @@ export function makeBrokerContext(
     likeRefusals: config.release && new LikeRefusals(config.release.name),
     settingsWatch: node.settingsWatch,
     reachability: node.reachability,
+    olderCallers: node.olderCallers,
     telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
     control: [
       metadataLog,

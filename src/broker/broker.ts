@@ -39,6 +39,7 @@ import { readQuorumState } from './quorum/quorum-state.ts'
 import { VoterOfOtherCluster } from './quorum/sole-voter-guard.ts'
 import type { ClientQuotas } from './quota/client-quotas.ts'
 import type { Reachability } from './reachability.ts'
+import { requireRecentNodes } from './recent-nodes.ts'
 import { openRemoteStorage } from './remote-storage.ts'
 import { addAuditing, servedApis } from './served-apis.ts'
 import type { RelayTarget } from './server/relay.ts'
@@ -317,12 +318,14 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
     foreignFolders: [CLUSTER_METADATA_FOLDER],
     isAlone: isOnlyVoter(config),
     inspect: async (directory, isNew) => {
+      const folder = `${directory}/${CLUSTER_METADATA_FOLDER}`
       // Throws if the directory belongs to an Apache Kafka, which may be running.
-      readQuorumState(env.disk, `${directory}/${CLUSTER_METADATA_FOLDER}`)
+      const state = readQuorumState(env.disk, folder)
       // Listeners are checked first: once the directory belongs to a cluster, `kafka-storage
       // format` cannot add users. Nodes of larger clusters open theirs last, maybe after a long
       // wait.
       if (isNew || !isAlone(config)) await requireUsableListeners(options)
+      if (!isAlone(config)) await requireRecentNodes(options, folder, state?.clusterId ?? '')
     },
     onProgress: (opened, total, checkedBytes) =>
       options.onProgress?.('opening logs', opened, total, checkedBytes),

@@ -47,16 +47,14 @@ export class ClockComparison {
   }
 
   /** Returns a function that takes the `wall_ms` of the answer to a request that is sent now. */
-  asking(nodeId: number): (wallMs: number | undefined) => void {
+  asking(nodeId: number): (wallMs: number) => void {
     const { clock } = this.#options
     const askedMs = clock.monotonicMs()
     return (wallMs) => {
       const nowMs = clock.monotonicMs()
       if (nowMs - askedMs > MAX_ROUND_TRIP_MS) return
       this.#answered.add(nodeId)
-      // Releases before 0.7.0 do not tell their time.
-      if (wallMs === undefined) this.#offsets.delete(nodeId)
-      else this.#offsets.set(nodeId, wallMs - nowMs)
+      this.#offsets.set(nodeId, wallMs - nowMs)
     }
   }
 

@@ -21,6 +21,7 @@ import type { LogManager } from './log/log-manager.ts'
 import { setMetadataAside } from './lost-metadata.ts'
 import { followBrokerConfigs } from './metadata/broker-configs.ts'
 import { MetadataStore } from './metadata/metadata-store.ts'
+import { OlderCallers } from './older-callers.ts'
 import { type BrokerOptions, noFile } from './options.ts'
 import { BrokerPeers } from './peer/broker-peers.ts'
 import { MovingPeer } from './peer/moving-peer.ts'
@@ -129,7 +130,7 @@ export function makeNode(
   }
 }
 
-/** Creates the parts that check the settings and addresses of nodes, and internal topics. */
+/** Creates the parts that check the settings, addresses and releases of nodes, and internal topics. */
 function makeReviews(
   {
     env,
@@ -151,6 +152,7 @@ function makeReviews(
   const settingsWatch = new SettingsWatch({ ...shared, ...peers, voters, clocks, readFile })
   const leaderId = () => metadataLog.leaderId
   const reachability = new Reachability({ ...shared, ...peers, voters, leaderId })
+  const olderCallers = new OlderCallers({ ...shared, ...peers, voters })
   const replicaReview =
     channel &&
     new ReplicaReview({
@@ -158,7 +160,7 @@ function makeReviews(
       settings: () => settingsWatch.own,
       addReplicas: (topics) => channel.addReplicas(topics),
     })
-  return { settingsWatch, reachability, replicaReview }
+  return { settingsWatch, reachability, olderCallers, replicaReview }
 }
 
 function makeContext(options: BrokerOptions, logs: LogManager, isController: () => boolean) {
@@ -398,7 +400,7 @@ export function registration(
  * Returns how this node authenticates to others. Throws `ConfigError` if required credentials are
  * missing.
  */
-function nodeLogins({ env, config, readFile = noFile, clusterClock }: BrokerOptions) {
+export function nodeLogins({ env, config, readFile = noFile, clusterClock }: BrokerOptions) {
   if (isAlone(config)) return {}
   const { ofBrokers, ofControllers } = nodeListeners(config)
   const { random } = env

@@ -10,7 +10,7 @@ import {
 import { Backoff } from '../base/backoff.ts'
 import { type Endpoint, hostPort } from '../base/host-port.ts'
 import { NetworkError, type Timer } from '../env/env.ts'
-import { BROKER_RESOURCE } from './peer/describe-node.ts'
+import { BROKER_RESOURCE } from './peer/older-node.ts'
 import type { Peer } from './peer/peer.ts'
 import type { Peers } from './peer/peers.ts'
 import { unlessSilent } from './quorum/missing-voters.ts'

@@ -100,6 +100,10 @@ export interface BrokerContext {
   ) => Promise<string | undefined>
   /** The receivers of messages from other nodes. The first that knows a message answers it. */
   readonly control: readonly ControlReceiver[]
+  /** Rejects with `KafkaError` for the message of a node whose release is too old. */
+  readonly olderCallers?: {
+    admit(request: ControlRequest, connection: object): Promise<void> | undefined
+  }
 }
 
 /**

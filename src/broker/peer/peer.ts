@@ -10,7 +10,7 @@ import {
   type RequestDrafts,
   type Responses,
 } from '#protocol'
-import type { Endpoint } from '../../base/host-port.ts'
+import { type Endpoint, hostPort } from '../../base/host-port.ts'
 import {
   type Clock,
   type Logger,
@@ -22,6 +22,7 @@ import { RefusedSpelling } from '../../security/sasl/sasl-client.ts'
 import { FramedConnection } from '../../wire/framed-connection.ts'
 import { framedRequest } from '../../wire/request-frame.ts'
 import { type OnBytes, RequestsInFlight } from '../../wire/requests-in-flight.ts'
+import { isTooOld, OlderNode, releaseOf } from './older-node.ts'
 import { isFlexible, type PeerApiName, peerCodecs } from './peer-apis.ts'
 
 /**
@@ -46,6 +47,7 @@ export interface Peer extends ControlPeer {
     timeoutMs: number,
     onBytes?: OnBytes,
   ): Promise<Responses[Name]>
+  /** Rejects with `OlderNode` in place of the answer of a release that is too old. */
   control(
     request: ControlRequestBody,
     timeoutMs: number,
@@ -126,6 +128,9 @@ export class ReconnectingPeer implements Peer {
   #closed = false
   /** True while the other node does not accept this one as a node of its cluster. */
   #isRefused = false
+  /** The release at the other end of the current connection, once it has answered. */
+  #release: Promise<number> | undefined
+  #hasReportedRelease = false
   #lastCorrelationId = 0
   /** Number of the current connection attempt; results of earlier attempts are discarded. */
   #attempt = 0
@@ -164,6 +169,31 @@ export class ReconnectingPeer implements Peer {
   }
 
   async control(
+    request: ControlRequestBody,
+    timeoutMs: number,
+    onBytes?: OnBytes,
+  ): Promise<ControlResponse> {
+    const reply = await this.#control(request, timeoutMs, onBytes)
+    if (!reply.errorCode && isTooOld(reply.version ?? 0))
+      await this.#requireRecent(reply, timeoutMs)
+    return reply
+  }
+
+  async #requireRecent(reply: ControlResponse, timeoutMs: number): Promise<void> {
+    const asked = { control: this.#control.bind(this), request: this.request.bind(this) }
+    this.#release ??= releaseOf(reply, asked, timeoutMs).catch((error: unknown) => {
+      this.#release = undefined
+      throw error
+    })
+    if (!isTooOld(await this.#release)) return
+    const error = new OlderNode(`the node at ${hostPort(this.endpoint.host, this.endpoint.port)}`)
+    if (!this.#hasReportedRelease)
+      this.#options.logger.error({ reason: error.message }, 'refused a node of an older release')
+    this.#hasReportedRelease = true
+    throw error
+  }
+
+  async #control(
     request: ControlRequestBody,
     timeoutMs: number,
     onBytes?: OnBytes,
@@ -302,6 +332,7 @@ export class ReconnectingPeer implements Peer {
     this.#attempt++
     this.#connecting = false
     this.#loginResponse = undefined
+    this.#release = undefined
     this.#connection?.destroy()
     this.#connection = undefined
     this.#freshUntilMs = Number.POSITIVE_INFINITY

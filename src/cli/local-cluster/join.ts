@@ -7,6 +7,7 @@ import {
   readMetaProperties,
 } from '../../broker/log/directories/meta-properties.ts'
 import { type DescribedNode, describeNode } from '../../broker/peer/describe-node.ts'
+import { OlderNode } from '../../broker/peer/older-node.ts'
 import { Peers } from '../../broker/peer/peers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
@@ -202,6 +203,7 @@ async function firstResponse(
         .to(endpoint)
         .control(request, options.config.get('controller.quorum.request.timeout.ms'))
         .catch((error: unknown) => {
+          if (error instanceof OlderNode) throw error
           if (error instanceof NetworkError) return error.message
           if (error instanceof ProtocolError) return `${addressOf(endpoint)}: ${error.message}`
           throw error

@@ -364,18 +364,6 @@ describe('secrets.md', () => {
   })
 })
 
-describe('upgrading.md', () => {
-  it('removes the write-ahead log after a crash', async () => {
-    const { reader, before } = await filled('upgrading', 'serve')
-    await reader.stop('SIGKILL')
-    await reader.type(`ottla serve ${commandOf('upgrading', '--set ottla.log.wal')}`)
-    await reader.stop()
-    expect(await reader.type('ls data')).not.toContain('.wal')
-    await reader.type('ottla serve')
-    expect(await reader.content()).toEqual(before)
-  })
-})
-
 describe('mirror.md', { timeout: 300_000 }, () => {
   /** A stop takes an offset, which counts as lag. */
   const afterStop = (before: Content) => ({

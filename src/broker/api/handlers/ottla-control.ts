@@ -10,8 +10,8 @@ import type { Handler, RequestContext } from '../request-context.ts'
 
 // OttlaControl v0
 // Passes a message of control.proto from another node to the module that handles it. Messages from
-// other clusters are rejected first. Only quorum_state may come without a cluster id, to ask which
-// cluster this is.
+// other clusters and from older releases are rejected first. Only quorum_state may come without a
+// cluster id, to ask which cluster this is.
 export const ottlaControl: Handler<'OttlaControl'> = async (context, { message }) => ({
   message: encodeControlResponse(await respond(context, decodeControlRequest(message))),
 })
@@ -20,7 +20,7 @@ async function respond(
   context: RequestContext,
   request: ControlRequest,
 ): Promise<ControlResponseBody> {
-  const { metadata, control } = context.broker
+  const { metadata, control, olderCallers } = context.broker
   const { clusterId } = metadata.current
   const asksForCluster = request.request === 'quorumState' && !request.clusterId
   try {
@@ -28,6 +28,8 @@ async function respond(
     if (request.clusterId !== clusterId && !asksForCluster) {
       return failure(ErrorCode.INCONSISTENT_CLUSTER_ID, `this is the cluster ${clusterId}`)
     }
+    const admitted = olderCallers?.admit(request, context.caller)
+    if (admitted !== undefined) await admitted
     for (const receiver of control) {
       const response = receiver.receive(request, context.caller)
       if (response !== undefined) return await response

@@ -1,0 +1,65 @@
+// A node works only with nodes of the previous release or a later one.
+import { CONTROL_VERSION, type ControlResponse, SHARED_CONTROL_VERSION } from '#protocol'
+import type { Endpoint } from '../../base/host-port.ts'
+import { version } from '../../base/version.ts'
+import { NetworkError } from '../../env/env.ts'
+import type { Peer } from './peer.ts'
+import type { Peers } from './peers.ts'
+
+/** The minor number of the previous release. */
+const PREVIOUS = CONTROL_VERSION - 1
+export const BROKER_RESOURCE = 4
+
+/** Thrown in place of talking to a node whose release is older than the previous one. */
+export class OlderNode extends NetworkError {
+  /** `node` names it, as in "node 2". */
+  constructor(node: string) {
+    super(
+      'EOLDNODE',
+      `${node} has a release before 0.${PREVIOUS}.0, which cannot be in a cluster with ${version}. Stop all nodes of such a release, and only then start them with ${version}. See docs/operating/upgrading.md`,
+    )
+  }
+}
+
+/** Reports whether a release with this minor number is too old. 0 stands for the sources. */
+export function isTooOld(minor: number): boolean {
+  return minor > 0 && minor < PREVIOUS
+}
+
+/** Resolves to the minor number of the release that has sent `response`, or to 7 for any before 0.8. */
+export async function releaseOf(
+  response: ControlResponse,
+  peer: Pick<Peer, 'control' | 'request'>,
+  timeoutMs: number,
+): Promise<number> {
+  if (response.version !== SHARED_CONTROL_VERSION) return response.version ?? 0
+  const state =
+    response.quorumState ?? (await peer.control({ quorumState: {} }, timeoutMs)).quorumState
+  // No answer of these releases names them. 0.8.0 is the first in which this key takes effect.
+  const resource = {
+    resourceType: BROKER_RESOURCE,
+    resourceName: String(state?.replica?.nodeId ?? 0),
+    configurationKeys: ['socket.send.buffer.bytes'],
+  }
+  const request = { resources: [resource], includeDocumentation: true }
+  const { results } = await peer.request('DescribeConfigs', 4, request, timeoutMs)
+  return results[0]?.configs[0]?.documentation?.includes('the operating system chooses it') ? 7 : 8
+}
+
+/** Resolves to undefined if no node of this cluster answers at the address. */
+export async function isOlderNodeAt(
+  peers: Peers,
+  endpoint: Endpoint,
+  timeoutMs: number,
+): Promise<boolean | undefined> {
+  const peer = peers.to(endpoint)
+  try {
+    const { errorCode } = await peer.control({ quorumState: {} }, timeoutMs)
+    return errorCode ? undefined : false
+  } catch (error) {
+    if (!(error instanceof NetworkError)) throw error
+    return error instanceof OlderNode || undefined
+  } finally {
+    peer.close()
+  }
+}
