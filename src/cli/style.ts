@@ -1,3 +1,5 @@
+import { styleText } from 'node:util'
+
 /** The width and colours of an output. */
 export interface Style {
   readonly width: number
@@ -15,11 +17,11 @@ const NARROWEST = 60
 
 /** `terminalWidth` is undefined or 0 if unknown. */
 export function styleFor(hasColour: boolean, terminalWidth?: number): Style {
-  const paint = (open: number, close: number) => (text: string) =>
-    hasColour ? `\u001b[${open}m${text}\u001b[${close}m` : text
+  const paint = (format: Parameters<typeof styleText>[0]) => (text: string) =>
+    hasColour ? styleText(format, text, { validateStream: false }) : text
   const width = Math.max(NARROWEST, Math.min(terminalWidth || WIDEST, WIDEST))
-  const colours = { accent: paint(36, 39), added: paint(32, 39), removed: paint(31, 39) }
-  return { width, bold: paint(1, 22), dim: paint(2, 22), ...colours }
+  const colours = { accent: paint('cyan'), added: paint('green'), removed: paint('red') }
+  return { width, bold: paint('bold'), dim: paint('dim'), ...colours }
 }
 
 /**

@@ -3,6 +3,7 @@ import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { pushAll } from '../../base/push-all.ts'
 import { shellWord } from '../../base/shell-word.ts'
+import { sizeText } from '../../base/size-text.ts'
 import { Checkpoints } from '../../broker/log/checkpoints/checkpoints.ts'
 import { foreignEntryIn } from '../../broker/log/directories/meta-properties.ts'
 import { type Finding, offsetsText } from '../../broker/log/inspection/finding.ts'
@@ -36,7 +37,6 @@ import type { LogsCommand } from './options.ts'
 import { Output, type Write } from './output.ts'
 import { PartitionPage } from './partition-page.ts'
 import { WalPage } from './wal-page.ts'
-import { sizeText } from './words.ts'
 
 export interface LogsWorld {
   readonly disk: Disk

@@ -1,5 +1,6 @@
 import { basename } from 'node:path'
 import { countWithNoun } from '../../base/plural.ts'
+import { sizeText } from '../../base/size-text.ts'
 import { reportPartition } from '../../broker/log/inspection/partition-report.ts'
 import type { SegmentReport } from '../../broker/log/inspection/segment-report.ts'
 import { SegmentWalk } from '../../broker/log/inspection/segment-walk.ts'
@@ -9,7 +10,6 @@ import type { Disk } from '../../env/env.ts'
 import type { Style } from '../style.ts'
 import { type Detail, showBatch, timeText } from './batch-lines.ts'
 import type { Output } from './output.ts'
-import { sizeText } from './words.ts'
 
 /** Prints a partition in readable form: its segments, and optionally batches and records. */
 export class PartitionPage {

@@ -2,6 +2,7 @@ import { basename, dirname } from 'node:path'
 import { escapeControls } from '../../base/escape-controls.ts'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import { countWithNoun } from '../../base/plural.ts'
+import { sizeText } from '../../base/size-text.ts'
 import { offsetsText } from '../../broker/log/inspection/finding.ts'
 import { foldersByKey, isWalOutdated, OUTDATED } from '../../broker/log/inspection/wal-report.ts'
 import { walkWal } from '../../broker/log/inspection/wal-walk.ts'
@@ -13,7 +14,6 @@ import { baseOffsetOf, lastOffsetOf, recordCountOf } from '../../records/batch.t
 import type { Style } from '../style.ts'
 import { type Detail, showBatch } from './batch-lines.ts'
 import type { Output } from './output.ts'
-import { sizeText } from './words.ts'
 
 /** Prints a file of the write-ahead log: its frames and entries, and optionally their batches. */
 export class WalPage {

@@ -1,4 +1,4 @@
-import { durationMs } from '../../embed/contract/duration.ts'
+import { durationMs, isDuration } from '../../embed/contract/duration.ts'
 import { parseDate } from '../../env/node/date-at.ts'
 import { UsageError } from '../usage-error.ts'
 
@@ -39,9 +39,6 @@ export function durationOf(text: string): number {
   return sign === '-' ? -ms : ms
 }
 
-/** Matches an age such as `10m`, `1h30m` or `1.5d`. A number without a unit is an offset. */
-const AGE = /^(\d+(\.\d+)?(ms|[smhdw]))+$/
-
 /** The forms that `timeOf` accepts, as the help describes them. */
 export const TIME_FORMS = 'an age such as 10m, 2h or 7d, 2026-12-24T18:00Z, or @MILLISECONDS'
 
@@ -59,7 +56,7 @@ export function timeOf(word: string, nowMs: number): number | undefined {
 export function ageOf(word: string): number | undefined {
   // rpk writes an age as @-10m.
   const age = word.replace(/^@?-/, '')
-  if (AGE.test(age)) return durationMs(age)
+  if (isDuration(age)) return durationMs(age)
   if (word === 'now') return 0
   return /^[+-]?P[+\-\dT]/i.test(word) ? durationOf(word) : undefined
 }
@@ -75,8 +72,8 @@ function signedTimeOf(word: string, nowMs: number): number | undefined {
 export function withMilliseconds(configs: ReadonlyMap<string, string>): Map<string, string> {
   return new Map(
     [...configs].map(([key, value]) => {
-      const isDuration = key.endsWith('.ms') && AGE.test(value)
-      return [key, isDuration ? String(Math.round(durationMs(value))) : value]
+      const hasUnit = key.endsWith('.ms') && isDuration(value)
+      return [key, hasUnit ? String(Math.round(durationMs(value))) : value]
     }),
   )
 }

@@ -19,8 +19,12 @@ export function durationMs(duration: number | string): number {
   )
 }
 
+export function isDuration(text: string): boolean {
+  return /^(\d+(\.\d+)?(ms|[smhdw]))+$/.test(text)
+}
+
 function parsed(text: string): number {
-  if (!/^(\d+(\.\d+)?(ms|[smhdw]))+$/.test(text)) return Number.NaN
+  if (!isDuration(text)) return Number.NaN
   let sum = 0
   for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|[smhdw])/gy)) {
     sum += Number(amount) * UNIT_MS[unit!]!
@@ -28,8 +32,14 @@ function parsed(text: string): number {
   return sum
 }
 
-/** Returns a text such as '8d' or '1.5h', rounded. */
+/** Returns a text such as '8d' or '1h30m', which `durationMs` reads. */
 export function durationText(ms: number): string {
-  const unit = ['d', 'h', 'm', 's'].find((each) => ms >= UNIT_MS[each]!) ?? 'ms'
-  return `${Number((ms / UNIT_MS[unit]!).toFixed(1))}${unit}`
+  let leftMs = Math.round(ms)
+  let text = ''
+  for (const unit of ['d', 'h', 'm', 's', 'ms']) {
+    const amount = Math.floor(leftMs / UNIT_MS[unit]!)
+    leftMs %= UNIT_MS[unit]!
+    if (amount > 0) text += `${amount}${unit}`
+  }
+  return text || '0ms'
 }

@@ -64,6 +64,7 @@ function isBefore(batch: Buffer | null, timeMs: number): boolean {
 }
 
 function cause(configs: TopicConfig, leadMs: number): string {
-  const [lead, retention] = [leadMs, configs['retention.ms']].map(durationText)
+  const lead = durationText(leadMs < 1_000 ? leadMs : Math.round(leadMs / 1_000) * 1_000)
+  const retention = durationText(configs['retention.ms'])
   return `the broker's clock is ${lead} ahead of the clients', and retention.ms is ${retention}. ${ADVICE}`
 }

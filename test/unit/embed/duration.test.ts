@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { durationMs } from '../../../src/embed/contract/duration.ts'
+import { durationMs, durationText } from '../../../src/embed/contract/duration.ts'
 
 describe('durationMs', () => {
   it.each([
@@ -23,3 +23,10 @@ describe('durationMs', () => {
     },
   )
 })
+
+it.each(['0ms', '250ms', '1m30s', '1h30m', '8d', '1d1ms'])(
+  '%s is written as it is read',
+  (text) => {
+    expect(durationText(durationMs(text))).toBe(text)
+  },
+)

@@ -1,15 +1,5 @@
+import { SIZE_PREFIXES } from '../../../base/size-text.ts'
 import { UsageError } from '../../usage-error.ts'
-
-const PREFIXES = ['', 'k', 'M', 'G', 'T', 'P']
-
-/** Formats a size such as `0 B`, `12.3 MB` or `120 GB`. */
-export function bytesText(bytes: number): string {
-  const power = Math.max(
-    0,
-    PREFIXES.findLastIndex((_, at) => bytes >= 1_000 ** at),
-  )
-  return `${Number((bytes / 1_000 ** power).toPrecision(3))} ${PREFIXES[power]}B`
-}
 
 export function secondsText(seconds: number): string {
   if (seconds < 100) return `${Math.ceil(seconds)} s`
@@ -23,7 +13,7 @@ const LEAST_RATE = 1_000
 export function bytesIn(text: string): number {
   const match = /^(\d{1,12}(?:\.\d+)?) ?(?:([kKmMgG])(i)?)?[bB]?$/.exec(text)
   const [, amount, prefix = '', binary] = match ?? []
-  const power = PREFIXES.findIndex((each) => each.toLowerCase() === prefix.toLowerCase())
+  const power = SIZE_PREFIXES.findIndex((each) => each.toLowerCase() === prefix.toLowerCase())
   return Math.round(Number(amount) * (binary === undefined ? 1_000 : 1_024) ** power)
 }
 

@@ -1,4 +1,5 @@
 import { countWithNoun } from '../../../base/plural.ts'
+import { sizeText } from '../../../base/size-text.ts'
 import { CORDON_KEY, Cordon } from '../../../client/balance/cordon.ts'
 import { bytesOf, Mover } from '../../../client/balance/mover.ts'
 import type { Throttle } from '../../../client/balance/throttle.ts'
@@ -6,7 +7,6 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ToolContext } from '../context.ts'
 import { reasonOf } from '../ottla/run-command.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { bytesText } from './amounts.ts'
 import type { MovePlan } from './move-plan.ts'
 import { ProgressLine } from './progress-line.ts'
 
@@ -63,7 +63,7 @@ export async function carryOut(
       `The preferred leader of ${countWithNoun(unelected, 'partition')} does not lead yet; a rebalance elects it once it is in sync.`,
     )
   }
-  const done = `Done: ${countWithNoun(moves.length, 'partition')} changed, ${bytesText(bytesOf(moves))} copied.`
+  const done = `Done: ${countWithNoun(moves.length, 'partition')} changed, ${sizeText(bytesOf(moves))} copied.`
   return [
     ...(moves.length + elections.length === 0 ? [] : [moves.length === 0 ? 'Done.' : done]),
     ...(isLeftOver ? ['The throttle of an earlier run is removed.'] : []),

@@ -1,4 +1,5 @@
 import { countWithNoun } from '../../../base/plural.ts'
+import { sizeText } from '../../../base/size-text.ts'
 import type { PlannedMove } from '../../../client/balance/mover.ts'
 import { addedBy, isSameList, plan } from '../../../client/balance/planner.ts'
 import type { Survey, SurveyedNode, SurveyedPartition } from '../../../client/balance/survey.ts'
@@ -6,7 +7,6 @@ import type { Throttle } from '../../../client/balance/throttle.ts'
 import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
 import { internalReplicas } from '../../../config/cluster/internal-replicas.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { bytesText } from './amounts.ts'
 
 export interface Goal {
   /** The nodes to drain. There are none in a rebalance. */
@@ -204,7 +204,7 @@ function requireRoom({ nodes }: Survey, changes: readonly NodeChange[]): void {
     const growth = bytes[1] - bytes[0]
     if (growth <= freeBytes) continue
     throw new ToolFailure(
-      `node ${id} would grow by ${bytesText(growth)}, and has only ${bytesText(freeBytes)} free`,
+      `node ${id} would grow by ${sizeText(growth)}, and has only ${sizeText(freeBytes)} free`,
     )
   }
 }

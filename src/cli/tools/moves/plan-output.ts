@@ -1,10 +1,11 @@
 import { countWithNoun } from '../../../base/plural.ts'
+import { sizeText } from '../../../base/size-text.ts'
 import { bytesOf } from '../../../client/balance/mover.ts'
 import { addedBy } from '../../../client/balance/planner.ts'
 import { inOrder } from '../../../client/topic-partition.ts'
 import { paragraph } from '../../columns.ts'
 import { type Output, table } from '../ottla/output.ts'
-import { bytesText, secondsText } from './amounts.ts'
+import { secondsText } from './amounts.ts'
 import type { MovePlan } from './move-plan.ts'
 
 const MAX_LISTED = 20
@@ -53,7 +54,7 @@ function nodeTable({ nodes }: MovePlan): Output {
     ['node', 'rack', 'replicas', 'leaders', 'size'],
     nodes.map(({ id, rack, replicas, leaders, bytes: [before, after] }) => [
       ...[id, rack, changed(...replicas), changed(...leaders)],
-      changed(bytesText(before), bytesText(after)),
+      changed(sizeText(before), sizeText(after)),
     ]),
     'no nodes',
   )
@@ -65,7 +66,7 @@ function moveList({ moves }: MovePlan, style: Parameters<Output['text']>[0]): st
   const largest = inOrder(moves).sort((left, right) => copied(right) - copied(left))
   const rows = inOrder(largest.slice(0, MAX_LISTED)).map((move) => [
     ...[move.topic, move.partition, changed(move.replicas.join(), move.target.join())],
-    addedBy(move).length === 0 ? null : bytesText(bytesOf([move])),
+    addedBy(move).length === 0 ? null : sizeText(bytesOf([move])),
   ])
   const list = table(['topic', 'partition', 'replicas', 'to copy'], rows, '').text(style)
   const more = `and ${moves.length - MAX_LISTED} more, none of them larger; -o json lists all`
@@ -75,8 +76,8 @@ function moveList({ moves }: MovePlan, style: Parameters<Output['text']>[0]): st
 function summaryOf({ nodes, moves, elections, toCordon }: MovePlan, rate: number): string[] {
   const count = moves.reduce((sum, move) => sum + addedBy(move).length, 0)
   const most = Math.max(0, ...nodes.flatMap((node) => [node.sentBytes, node.fetchedBytes]))
-  const time = `about ${secondsText(Math.max(1, most / rate))} at ${bytesText(rate)}/s per node`
-  const copies = `${countWithNoun(count, 'replica')} to move, with ${bytesText(bytesOf(moves))}: ${time}.`
+  const time = `about ${secondsText(Math.max(1, most / rate))} at ${sizeText(rate)}/s per node`
+  const copies = `${countWithNoun(count, 'replica')} to move, with ${sizeText(bytesOf(moves))}: ${time}.`
   return [
     ...(count === 0 ? [] : [copies]),
     ...(elections.length === 0 ? [] : [`${countWithNoun(elections.length, 'leader')} to change.`]),

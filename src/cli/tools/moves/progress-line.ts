@@ -1,7 +1,8 @@
 import { escapeControls } from '../../../base/escape-controls.ts'
+import { sizeText } from '../../../base/size-text.ts'
 import { bytesOf, type MoveProgress, type PlannedMove } from '../../../client/balance/mover.ts'
 import type { ToolContext } from '../context.ts'
-import { bytesText, secondsText } from './amounts.ts'
+import { secondsText } from './amounts.ts'
 
 const CLEAR_LINE = '\r\x1b[K'
 /** The time between two progress lines when standard error is not a terminal. */
@@ -61,12 +62,12 @@ export class ProgressLine {
     if (nowMs - this.#advancedMs > STALLED_MS) {
       return `${partitions}; no progress: do producers write more than --throttle?`
     }
-    const text = `${partitions}, ${bytesText(copiedBytes)} of ${bytesText(this.#bytes)}`
+    const text = `${partitions}, ${sizeText(copiedBytes)} of ${sizeText(this.#bytes)}`
     // The rate leaves out what an earlier run has copied.
     const gained = copiedBytes - (this.#first?.copiedBytes ?? 0)
     const seconds = (nowMs - this.#startMs) / 1_000
     if (gained <= 0 || seconds < 1 || copiedBytes >= this.#bytes) return text
     const rate = gained / seconds
-    return `${text}, ${bytesText(rate)}/s, ${secondsText((this.#bytes - copiedBytes) / rate)} left`
+    return `${text}, ${sizeText(rate)}/s, ${secondsText((this.#bytes - copiedBytes) / rate)} left`
   }
 }

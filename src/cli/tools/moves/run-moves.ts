@@ -1,4 +1,5 @@
 import { countWithNoun } from '../../../base/plural.ts'
+import { sizeText } from '../../../base/size-text.ts'
 import { topicsOf } from '../../../client/balance/mover.ts'
 import { ledPartitions, type Survey, surveyCluster } from '../../../client/balance/survey.ts'
 import { Throttle } from '../../../client/balance/throttle.ts'
@@ -9,7 +10,7 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import type { Output } from '../ottla/output.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { bytesText, rateOf } from './amounts.ts'
+import { rateOf } from './amounts.ts'
 import { carryOut } from './carry-out.ts'
 import { type Goal, type MovePlan, movePlan } from './move-plan.ts'
 import { risksOf } from './move-risks.ts'
@@ -127,7 +128,7 @@ async function notesOn(
   for (const { node, key, bytesPerSecond } of await throttle.foreignRates(
     nodes.map(({ id }) => id),
   )) {
-    notes.push(`Node ${node} keeps its ${key} of ${bytesText(bytesPerSecond)}/s.`)
+    notes.push(`Node ${node} keeps its ${key} of ${sizeText(bytesPerSecond)}/s.`)
   }
   const shrinking = topicsOf(
     moves.filter(({ replicas, target }) => target.length < replicas.length),

@@ -1,16 +1,10 @@
 import { withoutPasswords } from '../../../base/secrets.ts'
+import { durationText } from '../../../embed/contract/duration.ts'
 import type { Subscription } from '../../../embed/contract/subscriptions.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
 import { noticesText } from './notices-output.ts'
 import { facts, type Output, table } from './output.ts'
 import { ownerText } from './owner-text.ts'
-
-const UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['m', 60_000],
-  ['s', 1_000],
-] as const
 
 const shown = (it: Subscription) => ({ ...it, url: withoutPasswords(it.url) })
 
@@ -62,9 +56,4 @@ function failureText(failure: NonNullable<Subscription['lastFailure']>): string 
   const place =
     offset === null ? '' : ` (partition ${partition}, offset ${offset}, attempt ${attempt})`
   return `${dateAt(time).toISOString().replace(/\.\d+/, '')} ${reason}${place}`
-}
-
-function durationText(ms: number): string {
-  const [unit, unitMs] = UNITS.find(([, each]) => ms > 0 && ms % each === 0) ?? ['ms', 1]
-  return `${ms / unitMs}${unit}`
 }

@@ -1,3 +1,4 @@
+import { sizeText } from '../../../base/size-text.ts'
 import { MIB } from '../../../config/keys/row.ts'
 import { startWorker } from '../../../env/node/process/worker-process.ts'
 import { analyzeTopic } from '../../../services/analysis/analyze.ts'
@@ -9,7 +10,6 @@ import {
 } from '../../../services/analysis/report.ts'
 import { SharedSchemas } from '../../../services/schemas/shared-schemas.ts'
 import { UsageError } from '../../usage-error.ts'
-import { bytesText } from '../moves/amounts.ts'
 import { ProgressLine } from '../sql/read-progress.ts'
 import type { Command } from './command.ts'
 import { facts, type Output, type OutputStyle, table } from './output.ts'
@@ -32,7 +32,6 @@ export const analyze: Command = {
     sample: {
       short: 'n',
       argument: 'N',
-      aliases: ['number'],
       doc: `measure at most this many records (default: ${SAMPLE_RECORDS})`,
     },
     all: { doc: 'list all fields and partitions, not only the largest' },
@@ -75,7 +74,7 @@ function textOf(analysis: TopicAnalysis, isAll: boolean, style: OutputStyle): st
       ? 'committed records'
       : 'records that can be read now'
   if (sample.records === 0) return `${style.shown(topic)} has no ${none}\n${sentences}`
-  const head = `${style.bold(style.shown(topic))}: ${sampleText(sample)} (${bytesText(sample.bytes)})\n`
+  const head = `${style.bold(style.shown(topic))}: ${sampleText(sample)} (${sizeText(sample.bytes)})\n`
   const parts = [sizes, fields, keys, partitions, savings].flatMap((part) => part(analysis, isAll))
   const texts = parts.map((part) =>
     typeof part === 'string' ? `${style.dim(part)}\n` : `\n${part.text(style)}`,
@@ -145,7 +144,7 @@ function partitions({ partitions }: TopicAnalysis, isAll: boolean): Parts {
     partition,
     aligned(share, 'share'),
     offsets,
-    bytes === null ? null : bytesText(bytes).padStart('on disk'.length),
+    bytes === null ? null : sizeText(bytes).padStart('on disk'.length),
   ])
   return [
     table(['partition', ' share', 'offsets', 'on disk'], rows, ''),

@@ -1,21 +1,15 @@
 import { serializationError } from './errors.ts'
 import { shortenText } from './violations.ts'
 
-/** The characters that may precede one or two `=`. Any other would have bits left over. */
-const LAST_CHARACTERS = ['', 'AEIMQUYcgkosw048', 'AQgw']
-
-/** Decodes strictly. Throws `KinesisError` for stray or URL-safe characters, which Node accepts. */
+/** Decodes strictly. Throws `KinesisError` for stray or URL-safe characters. */
 export function bytesOfBase64(text: string): Buffer {
-  const { length } = text
-  const padding = text.endsWith('=') ? (text.endsWith('==') ? 2 : 1) : 0
-  const bytes = Buffer.from(text, 'base64')
-  const isValid =
-    length % 4 === 0 &&
-    bytes.length === (length / 4) * 3 - padding &&
-    !text.includes('-') &&
-    !text.includes('_') &&
-    (padding === 0 || LAST_CHARACTERS[padding]?.includes(text.charAt(length - padding - 1)))
-  if (isValid) return bytes
+  try {
+    const { buffer, length } = Uint8Array.fromBase64(text, { lastChunkHandling: 'strict' })
+    // The text is longer if it has spaces, which `fromBase64` skips.
+    if (text.length === 4 * Math.ceil(length / 3)) return Buffer.from(buffer, 0, length)
+  } catch {
+    // The refusal below names the defect as AWS does.
+  }
   throw serializationError(
     `'${shortenText(text)}' can not be converted to a Blob: ${defectOf(text)}`,
   )

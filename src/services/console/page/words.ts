@@ -1,7 +1,7 @@
 import { nounFor } from '../../../base/plural.ts'
+import { sizeText } from '../../../base/size-text.ts'
 
 const integers = new Intl.NumberFormat('en')
-const UNITS = ['B', 'KB', 'MB', 'GB', 'TB']
 
 /** Formats a number as `1,234`, or as a dash if it is not known. */
 export function count(value: number | null | undefined): string {
@@ -13,12 +13,9 @@ export function formatCount(value: number, noun: string): string {
   return `${count(value)} ${nounFor(value, noun)}`
 }
 
-/** Formats bytes as `1.2 MB`. */
+/** Formats bytes as `1.23 MB`, or as a dash if they are not known. */
 export function size(bytes: number | undefined): string {
-  if (bytes === undefined) return '–'
-  const power = bytes < 1 ? 0 : Math.min(Math.floor(Math.log10(bytes) / 3), UNITS.length - 1)
-  const value = bytes / 1000 ** power
-  return `${value >= 100 || power === 0 ? Math.round(value) : value.toFixed(1)} ${UNITS[power]}`
+  return bytes === undefined ? '–' : sizeText(bytes)
 }
 
 /** The end of what a Date with four digits for the year can express. */

@@ -214,7 +214,7 @@ describe('ottla logs and the write-ahead log', () => {
       text: [
         '/data/t-0',
         '  note     write-ahead log: has the only copy of offsets 1 to 9, which the next start restores',
-        '1 partition checked, 36.1 KiB read: no records lost\n',
+        '1 partition checked, 36.9 kB read: no records lost\n',
       ].join('\n'),
     })
   })
@@ -368,13 +368,13 @@ describe('ottla logs and the write-ahead log', () => {
     machine.damage(WAL, 2)
     const lines = (await machine.run(`logs dump --records ${WAL}`)).text.split('\n')
     expect(lines.slice(0, 7)).toEqual([
-      expect.stringMatching(/^ottla-0\.wal {2}write-ahead log, sequence 1, [\d.]+ KiB$/),
-      '  frame at 4096  1 entry, 4.0 KiB',
-      '    t-0  offset 1, 1 record in 1 batch, 85 bytes',
+      expect.stringMatching(/^ottla-0\.wal {2}write-ahead log, sequence 1, [\d.]+ kB$/),
+      '  frame at 4096  1 entry, 4.1 kB',
+      '    t-0  offset 1, 1 record in 1 batch, 85 B',
       '      offsets 1 to 1, 1 record, 85 bytes at 4142, leader epoch 0',
       `        1  ${new Date(NOW_MS).toISOString()}  "kvalue 1." = "value 1."`,
       '  ! 4096 bytes at position 8192 cannot be read',
-      '  frame at 12288  1 entry, 4.0 KiB',
+      '  frame at 12288  1 entry, 4.1 kB',
     ])
     expect((await machine.run('logs dump /data/t-0')).text).toContain(
       '! write-ahead log: has the only copy of offsets 1, 3 to 9, which the next start restores',

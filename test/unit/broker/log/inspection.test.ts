@@ -77,7 +77,7 @@ describe('ottla logs', () => {
   it('finds no problems in an undamaged log', async () => {
     const directory = await Directory.filled()
     const { code, text } = await directory.verify()
-    expect(text).toMatch(/^1 partition checked, 4\.\d KiB read: no records lost\n$/)
+    expect(text).toMatch(/^1 partition checked, 4\.\d+ kB read: no records lost\n$/)
     expect(code).toBe(0)
     expect((await directory.repair()).text).toContain('0 repairs done, 0 left')
   })
@@ -89,7 +89,7 @@ describe('ottla logs', () => {
     const verify = (path: string) =>
       directory.run({ name: 'logs verify', paths: [path], deep: false })
     const { code, text } = await verify('/data/t-0')
-    expect(text).toBe('1 partition checked, 0 bytes read: no records lost\n')
+    expect(text).toBe('1 partition checked, 0 B read: no records lost\n')
     expect(code).toBe(0)
     await expect(verify('/data/t-1')).rejects.toThrow('there are no partitions in /data/t-1')
   })

@@ -18,8 +18,7 @@ export function makeRedactor(secrets: Secrets): Redact {
   )
   if (references.size === 0) return (text) => text
   const longestFirst = [...references.keys()].sort((one, other) => other.length - one.length)
-  const escaped = longestFirst.map((each) => each.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'))
-  const pattern = new RegExp(escaped.join('|'), 'g')
+  const pattern = new RegExp(longestFirst.map(RegExp.escape).join('|'), 'g')
   return (text) => text.replace(pattern, (found) => references.get(found) ?? '')
 }
 
