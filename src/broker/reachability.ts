@@ -13,7 +13,6 @@ import { NetworkError, type Timer } from '../env/env.ts'
 import { BROKER_RESOURCE } from './peer/older-node.ts'
 import type { Peer } from './peer/peer.ts'
 import type { Peers } from './peer/peers.ts'
-import { unlessSilent } from './quorum/missing-voters.ts'
 import { isNoResponse } from './quorum/start-watch.ts'
 import type { SettingsWatchOptions } from './settings-watch.ts'
 
@@ -44,8 +43,6 @@ export class Reachability {
   readonly #options: ReachabilityOptions
   readonly #backoff = new Backoff({ firstMs: 100, longestMs: 1_000 })
   readonly #reachedBy = new Set<number>()
-  /** The nodes that have asked for this one's settings, which each does over a new connection. */
-  readonly #describedBy = new Set<number>()
   #lacking: readonly string[] = ['the other nodes have not been asked yet whether they reach it']
   #trying: Promise<UnreachableNode[]> | undefined
   #startMs: number | undefined
@@ -93,12 +90,6 @@ export class Reachability {
     return this.#trying
   }
 
-  inspect({ request, senderId, clusterId }: ControlRequest): void {
-    if (request !== 'describeNode' || this.#startMs === undefined) return
-    const { brokers, clusterId: own } = this.#options.metadata.current
-    if (clusterId === own && brokers.has(senderId ?? 0)) this.#describedBy.add(senderId ?? 0)
-  }
-
   receive(request: ControlRequest): Promise<ControlResponseBody> | undefined {
     if (request.request !== 'callBack') return undefined
     const nodeId = request.senderId ?? 0
@@ -142,7 +133,7 @@ export class Reachability {
     if (!callBack.asBroker && !callBack.asVoter) return undefined
     try {
       const response = await this.#send(place, { callBack }, 2 * this.#timeoutMs)
-      const failure = response ? response.callBack?.failures?.join('; ') : await this.#infer(place)
+      const failure = response ? response.callBack?.failures?.join('; ') : this.#waitForNames()
       if (failure) return `node ${nodeId} has not reached it: ${failure}`
       // A broker that is not in service yet has only tried the address of the controller.
       if (peers === brokers || !metadata.current.brokers.has(nodeId)) this.#reachedBy.add(nodeId)
@@ -158,22 +149,9 @@ export class Reachability {
     }
   }
 
-  /**
-   * Judges a node that takes no request to call back. A broker of the releases 0.3.0 to 0.5.0 calls
-   * all nodes when it is asked how their settings differ. For other nodes, only time can tell.
-   */
-  async #infer(place: Place): Promise<string | undefined> {
-    const { clock, brokers } = this.#options
-    const isBroker = place.peers === brokers
-    if (isBroker && (await this.#send(place, { describeNode: {} }, this.#timeoutMs))) {
-      const resources = [{ resourceType: BROKER_RESOURCE, resourceName: '', configurationKeys: [] }]
-      const request = { resources, includeDifferences: true }
-      // Its answer may be late because of a third node.
-      await over(place, (peer) =>
-        peer.request('DescribeConfigs', 4, request, this.#timeoutMs),
-      ).catch(unlessSilent)
-      return this.#describedBy.has(place.nodeId) ? undefined : 'no call has come from it'
-    }
+  /** Judges a node whose listener serves only clients, where only time can tell. */
+  #waitForNames(): string | undefined {
+    const { clock } = this.#options
     const leftMs = (this.#startMs ?? 0) + NAME_CACHE_MS - clock.monotonicMs()
     if (leftMs <= 0) return undefined
     return `it cannot call back, so a cached name gets ${Math.ceil(leftMs / 1000)} s more to expire`
@@ -184,7 +162,6 @@ export class Reachability {
     return over(place, async (peer): Promise<ControlResponse | undefined> => {
       try {
         const response = await peer.control(request, timeoutMs)
-        if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) return undefined
         requireAccepted(response)
         return response
       } catch (error) {

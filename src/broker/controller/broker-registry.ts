@@ -216,7 +216,6 @@ export class BrokerRegistry {
       const nowMs = this.#clock.monotonicMs()
       this.#sessions.heard(brokerId, brokerEpoch, metadataOffset, nowMs)
       this.#sessions.noteSilentLeaders(brokerId, heartbeat.silentLeaders ?? [])
-      if (heartbeat.needsLongSession) this.#sessions.keep(brokerId, nowMs + this.#longSessionMs)
       const decided = decideHeartbeat(image, this.#config, this.#sessions, heartbeat)
       this.#config.memory.noteBroker(heartbeat.brokerId, heartbeat.maxPartitions || undefined)
       change = changeOf(broker, heartbeat, decided.response)
@@ -279,7 +278,7 @@ export class BrokerRegistry {
     return this.#lastLeader?.sessionMs ?? this.#longSessionMs
   }
 
-  /** The session timeout for a node that has not shown that it supports short sessions. */
+  /** The session timeout while the sessions that the last controller has granted are unknown. */
   get #longSessionMs(): number {
     return this.#config.isSet('broker.session.timeout.ms') ? this.#sessionMs : LONG_SESSION_MS
   }

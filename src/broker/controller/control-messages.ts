@@ -92,7 +92,6 @@ export function heartbeatFromWire(wire: Heartbeat): BrokerHeartbeat {
     wantShutDown: wire.wantShutDown ?? false,
     lacksRoom: wire.lacksRoom ?? false,
     isCordoned: wire.isCordoned ?? false,
-    needsLongSession: !wire.acceptsShortSession,
     silentLeaders: wire.silentLeaders ?? [],
     maxPartitions: wire.maxPartitions ?? 0,
     hasReportedCommits: wire.hasReportedCommits ?? false,

@@ -3,7 +3,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { SKIPPED_EPOCHS } from '../metadata/partition-alteration.ts'
-import { COMMIT_REPORTS_FEATURE, MIRROR_FEATURE } from './features.ts'
+import { COMMIT_REPORTS_FEATURE } from './features.ts'
 import { isInService, preferRoom } from './partition-records.ts'
 
 /** An epoch above this comes from a damaged log. Going on from it would use up the epochs. */
@@ -41,12 +41,7 @@ export class ElectionRules {
     return this.#config.topicConfig(configs)['min.insync.replicas']
   }
 
-  /** True if all brokers can read a record that sets the leader epoch, as those of mirrors do. */
-  get maySkipEpochs(): boolean {
-    return [...this.#image.brokers.values()].every((it) => it.supportedFeatures.has(MIRROR_FEATURE))
-  }
-
-  /** False for a release before 0.8.0, whose commits without `lastKnownElr` nobody learns of. */
+  /** False if the broker has last run a release before 0.8.0, which told nobody of its commits. */
   reportsCommits(brokerId: number): boolean {
     return this.#image.brokers.get(brokerId)?.supportedFeatures.has(COMMIT_REPORTS_FEATURE) ?? false
   }
@@ -192,7 +187,7 @@ export function changePartition(
     // removed. An uncompared replica thus learns of that state before it truncates.
     leaderId !== before.leaderId || removed || isUnclean || goesOnWithout || isUsed,
   )
-  if (record === undefined || !(goesOnWithout || isUsed) || !rules.maySkipEpochs) return record
+  if (record === undefined || !(goesOnWithout || isUsed)) return record
   return { ...record, leaderEpoch: (isUsed ? usedEpoch : before.leaderEpoch) + SKIPPED_EPOCHS }
 }
 

@@ -27,8 +27,8 @@ export const supportedFeatures: SupportedFeatures = new Map([
   ['eligible.leader.replicas.version', [0, 1]],
 ])
 
-/** The feature of brokers that can read the records of mirrors. Clients are not told of it. */
-export const MIRROR_FEATURE = 'ottla.mirror.version'
+/** A controller of 0.8.0 creates no mirror unless all brokers have this. Clients are not told of it. */
+const MIRROR_FEATURE = 'ottla.mirror.version'
 
 /** The feature of leaders that report their commits without the replicas of `lastKnownElr`. */
 export const COMMIT_REPORTS_FEATURE = 'ottla.commit.reports.version'

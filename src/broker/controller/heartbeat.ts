@@ -23,8 +23,6 @@ export interface BrokerHeartbeat {
   readonly lacksRoom?: boolean
   /** True if all log directories of the broker are cordoned (KIP-1066). */
   readonly isCordoned?: boolean
-  /** True if the broker is of a release that takes seconds to find a new controller. */
-  readonly needsLongSession?: boolean
   /** The brokers that do not answer the fetches of this one. */
   readonly silentLeaders?: number[]
   /** The most replicas that the memory of the broker holds, or 0 if that sets no limit. */

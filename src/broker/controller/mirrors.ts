@@ -12,7 +12,6 @@ import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { decideCreateAcls } from './acls.ts'
 import type { TopicRules } from './create-topics.ts'
 import type { Decision } from './decision.ts'
-import { MIRROR_FEATURE } from './features.ts'
 import {
   type Copied,
   copiedIn,
@@ -125,11 +124,6 @@ function define(
     replaces && !before?.isStopped && before?.sourceClusterId === sourceClusterId
   if (before !== undefined && !isReplaceable) {
     throw new KafkaError(ErrorCode.DUPLICATE_RESOURCE, `the mirror ${name} already exists`)
-  }
-  for (const { brokerId, supportedFeatures } of image.brokers.values()) {
-    if (supportedFeatures.has(MIRROR_FEATURE)) continue
-    const reason = `broker ${brokerId} runs a release without mirrors: upgrade all nodes first`
-    throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, reason)
   }
   const records: MetadataRecord[] = [
     {

@@ -16,8 +16,6 @@ export interface ReplicaProgress {
   fetchedAtMs: number
   /** The replica has heard from this leader since this time, at first the epoch's start. */
   followedAtMs: number
-  /** True if the replica's release does not say in a fetch which response it follows. */
-  isOfEarlierRelease: boolean
   /** When the replica last had the leader's whole log; -1 if never. */
   caughtUpAtMs: number
 }
@@ -28,9 +26,6 @@ export interface ReplicaProgress {
  */
 const MAX_REPLICAS = 1_000
 
-/** Fetches that arrived while this process was paused are all read within this time after it. */
-const BACKLOG_MS = 500
-
 export class LeaderState {
   readonly epochStartOffset: number
   readonly #self: ReplicaKey
@@ -38,7 +33,6 @@ export class LeaderState {
   readonly #startedAtMs: number
   /** The time from which the silence of a voter counts that has not fetched yet. */
   #unheardSinceMs: number
-  #forgivenAtMs = Number.NEGATIVE_INFINITY
   readonly #replicas = new Map<string, ReplicaProgress>()
 
   constructor(self: ReplicaKey, voters: () => VoterSet, epochStartOffset: number, nowMs: number) {
@@ -59,20 +53,11 @@ export class LeaderState {
 
   /** Records a valid fetch. On the replica, everything below its offset is durable. */
   fetched(request: ValidFetch, leaderEndOffset: number, nowMs: number): void {
-    const { offset, followedAtMs } = request
+    const { offset } = request
+    this.heard(request.replica, nowMs, request.followedAtMs)
     const progress = this.#replica(request.replica)
     progress.endOffset = offset
     progress.appliedOffset = request.highWatermark
-    progress.heardAtMs = nowMs
-    progress.isOfEarlierRelease = followedAtMs === undefined
-    if (followedAtMs !== undefined) {
-      if (followedAtMs <= nowMs) {
-        progress.followedAtMs = Math.max(progress.followedAtMs, followedAtMs)
-      }
-    } else if (progress.fetchedAtMs > this.#forgivenAtMs + BACKLOG_MS) {
-      // A fetch may have been delayed, but it was sent after the response to the one before.
-      progress.followedAtMs = progress.fetchedAtMs
-    }
     progress.fetchedAtMs = nowMs
     if (offset >= leaderEndOffset) progress.caughtUpAtMs = nowMs
   }
@@ -107,17 +92,8 @@ export class LeaderState {
     return offsets.sort((left, right) => right - left)[voters.majority - 1] ?? -1
   }
 
-  /**
-   * True if a fetch cannot seem newer than it is, however long it has waited. Only then may this
-   * leader wait for longer than the fetch timeout.
-   */
-  get areFetchesDated(): boolean {
-    return this.#voters().voters.every((voter) => !this.progressOfVoter(voter)?.isOfEarlierRelease)
-  }
-
   /** Excludes a pause of this process from the time for which the replicas have been silent. */
   forgive(heldUpMs: number, nowMs: number): void {
-    this.#forgivenAtMs = nowMs
     this.#unheardSinceMs = Math.min(this.#unheardSinceMs + heldUpMs, nowMs)
     for (const progress of this.#replicas.values()) {
       progress.heardAtMs = Math.min(progress.heardAtMs + heldUpMs, nowMs)
@@ -175,7 +151,6 @@ export class LeaderState {
         heardAtMs: this.#startedAtMs,
         fetchedAtMs: this.#startedAtMs,
         followedAtMs: this.#startedAtMs,
-        isOfEarlierRelease: false,
         caughtUpAtMs: -1,
       }
       this.#replicas.set(name, progress)

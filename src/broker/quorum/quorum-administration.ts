@@ -188,7 +188,7 @@ export class QuorumAdministration {
 
 function unheard(key: ReplicaKey): ReplicaProgress {
   const times = { heardAtMs: -1, fetchedAtMs: -1, followedAtMs: -1, caughtUpAtMs: -1 }
-  return { key, endOffset: -1, appliedOffset: -1, isOfEarlierRelease: false, ...times }
+  return { key, endOffset: -1, appliedOffset: -1, ...times }
 }
 
 function notLeader(): KafkaError {

@@ -21,7 +21,7 @@ export interface VoteRequest {
   readonly lastEpoch: number
   readonly endOffset: number
   readonly preVote: boolean
-  /** The last epochs of the candidate's log. Releases before 0.5.0 send none. */
+  /** The last epochs of the candidate's log. */
   readonly epochs?: readonly IdentifiedEpoch[]
 }
 
@@ -56,11 +56,8 @@ export interface FetchRequest {
   readonly highWatermark: number
   /** Address of the replica, if it is a voter. */
   readonly endpoint?: NodeEndpoint | undefined
-  /**
-   * `sentAtMs` of the last response that the replica has accepted; 0 for none. Undefined if the
-   * replica is of a release that does not tell.
-   */
-  readonly followedAtMs?: number | undefined
+  /** `sentAtMs` of the last response that the replica has accepted; 0 or absent for none. */
+  readonly followedAtMs?: number
 }
 
 /** Stands in for the fetches of a voter while a large response is arriving there. */

@@ -139,7 +139,7 @@ export function requestFromWire(
         lastEpochId: natural(fetch.lastFetchedEpochId),
         highWatermark: toNumber(fetch.highWatermark ?? 0),
         endpoint: endpointFromWire(fetch.endpoint),
-        followedAtMs: fetch.followedAtMs ?? undefined,
+        followedAtMs: fetch.followedAtMs ?? 0,
       }
       const maxBytes = natural(fetch.maxBytes)
       return { request, limits: { maxBytes, maxWaitMs: natural(fetch.maxWaitMs) } }

@@ -315,7 +315,7 @@ export class Raft {
   /** Called when this process has not run for some time, which is no fault of the other nodes. */
   heldUp(heldUpMs: number, nowMs: number): void {
     if (this.#leader !== undefined) {
-      if (this.#leader.areFetchesDated) this.#leader.forgive(heldUpMs, nowMs)
+      this.#leader.forgive(heldUpMs, nowMs)
       return
     }
     const laterMs = Math.min(this.#deadlineMs + heldUpMs, nowMs + this.timeoutMs)
@@ -789,13 +789,10 @@ export class Raft {
   get #resignAtMs(): number {
     const leader = this.#leader
     if (leader === undefined || this.#isAlone) return Number.POSITIVE_INFINITY
-    const { fetchTimeoutMs, persistMs = 0 } = this.#times()
+    const { persistMs = 0 } = this.#times()
     // The wait is longer during a commit, since followers do not fetch while they sync.
     const timeouts = this.#highWatermark < this.log.endOffset ? SYNC_TIMEOUTS : 1.5
-    const { areFetchesDated } = leader
-    const missedAtMs = leader.majorityMissedAtMs(
-      (id) => timeouts * (areFetchesDated ? this.#timeoutMsOf(id) : fetchTimeoutMs),
-    )
+    const missedAtMs = leader.majorityMissedAtMs((id) => timeouts * this.#timeoutMsOf(id))
     return missedAtMs + (this.isActive ? 0 : 2 * persistMs)
   }
 

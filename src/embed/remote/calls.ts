@@ -1,4 +1,4 @@
-// What `connectBroker` asks of the admin port. A later release must still answer each call.
+// What `connectBroker` asks of the admin port. The next release must still answer each call.
 import { hostPort } from '../../base/host-port.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import { NotYet } from '../../env/until.ts'
@@ -13,28 +13,19 @@ import type {
 import { DecodedRecord } from '../records/stored-record.ts'
 import { RunningKafka } from '../running/running-kafka.ts'
 import { requireHeapToSend } from '../view/heap-room.ts'
-import { idleIf } from '../waits/unrest.ts'
 import type { Probes } from '../waits/waits.ts'
 import { type SentError, sentError } from './sent-error.ts'
 import { tagged, untagged } from './tagged-json.ts'
 import { type TestWorker, TestWorkers } from './test-workers.ts'
 
 const MAX_FAULTS = 10_000
-const FEATURES: Features = { knowsWorkers: true, knowsIdle: true, knowsUnrest: true }
+/** The library of 0.8.0 leaves out the calls for which it finds none of these. */
+const FEATURES = { knowsWorkers: true, knowsIdle: true, knowsUnrest: true }
 
 /** The rules that callers have added to each broker, by ids that no reset repeats. */
 const addedFaults = new WeakMap<EmbeddedKafka, Map<number, ActiveFault>>()
 let lastFaultId = 0
 const testWorkers = new WeakMap<EmbeddedKafka, TestWorkers>()
-
-export interface Features {
-  /** Release 0.5.0 lacks this, and would ignore the options `topics`, `ignore` and `waitForFetch`. */
-  readonly knowsWorkers?: true
-  /** Release 0.6.0 lacks `probes.idle`. */
-  readonly knowsIdle?: true
-  /** Release 0.7.0 lacks `probes.unrest`. */
-  readonly knowsUnrest?: true
-}
 
 export type Calls = ReturnType<typeof callsOf>
 export type Answer = { readonly result: unknown } | { readonly error: SentError }
@@ -87,8 +78,6 @@ function callsOf(kafka: EmbeddedKafka) {
       orComplaint(await probes.caughtUp(...given)),
     'probes.consumer': async (...given: Parameters<Probes['consumer']>) =>
       orComplaint(await probes.consumer(...given)),
-    'probes.idle': async (...given: Parameters<Probes['unrest']>) =>
-      orComplaint(idleIf(await probes.unrest(...given))),
     'probes.unrest': probes.unrest,
     'probes.clear': async (...given: Parameters<Probes['clear']>) =>
       orComplaint(await probes.clear(...given)),

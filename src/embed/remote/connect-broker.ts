@@ -2,7 +2,6 @@ import { once } from '../../base/once.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { keptAlive } from '../../env/node/process/kept-alive.ts'
 import { environmentVariables } from '../../env/node/process/variables.ts'
-import { warn } from '../../env/node/terminal/warning.ts'
 import { PauseAwareClock } from '../../env/pause-aware-clock.ts'
 import { NotYet } from '../../env/until.ts'
 import type * as Api from '../contract/contract.ts'
@@ -20,7 +19,6 @@ import { DecodedRecord } from '../records/stored-record.ts'
 import { WAIT_FOR_REST, type WaitForRest } from '../waits/wait-for-rest.ts'
 import { type Probes, Waits } from '../waits/waits.ts'
 import { AdminClient } from './admin-client.ts'
-import type { Features } from './calls.ts'
 import { OwnWorker } from './own-worker.ts'
 
 type Connected = Api.RemoteBroker & Api.TestIsolation & Api.IdleWait & Api.FaultWait
@@ -40,11 +38,18 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
     : givenUrl
   const admin = new AdminClient(adminUrl, options)
   const described = await admin.call('describe')
-  const worker = described.knowsWorkers && (await OwnWorker.join(admin))
+  if (!described.knowsUnrest) {
+    if (newBroker) await admin.removeBroker()
+    admin.close()
+    throw new Error(
+      `connectBroker: the broker at ${givenUrl} is older than Ottla 0.8.0; upgrade it`,
+    )
+  }
+  const worker = await OwnWorker.join(admin)
   // A broker that listens on all interfaces is reached where its admin port is.
   const { hostname } = new URL(adminUrl)
   const brokers = described.brokers.map((it) => it.replace(/^(0\.0\.0\.0|\[::\]|)(?=:)/, hostname))
-  const probes = probesOf(admin, worker, described)
+  const probes = probesOf(admin, worker)
   const waits = new Waits(new PauseAwareClock(new NodeClock()), probes)
   const close = once(async () => {
     // A shared broker may have ended first, and then has no workers to tell apart.
@@ -109,12 +114,7 @@ function recordsOf(
   }
 }
 
-function probesOf(admin: AdminClient, worker: OwnWorker | undefined, features: Features): Probes {
-  const requireNew = (options: object | undefined, ...names: string[]) => {
-    const name = names.find((it) => Object(options)[it] !== undefined)
-    if (name && !features.knowsWorkers)
-      throw new TypeError(`the option ${name} needs a broker of Ottla 0.6 or later`)
-  }
+function probesOf(admin: AdminClient, worker: OwnWorker | undefined): Probes {
   const orNotYet = <Value>(found: Value | string) =>
     typeof found === 'string' ? new NotYet(found) : found
   return {
@@ -124,19 +124,9 @@ function probesOf(admin: AdminClient, worker: OwnWorker | undefined, features: F
       return { records: state.records.map(DecodedRecord.ofSent), text: () => state.text }
     },
     group: async (...given) => orNotYet(await admin.call('probes.group', ...given)),
-    async consumer(topic, partition, options) {
-      requireNew(options, 'ignore', 'waitForFetch')
-      return orNotYet(await admin.call('probes.consumer', topic, partition, options))
-    },
-    async unrest(options) {
-      if (features.knowsUnrest) return admin.call('probes.unrest', options)
-      const idle = !features.knowsIdle || (await admin.call('probes.idle', options))
-      if (!features.knowsIdle)
-        warn('waitForIdle has only waited for quietMs, since the broker is older than Ottla 0.7')
-      return { gone: [], unfinished: idle === true ? [] : idle.split('\n').slice(1), recent: [] }
-    },
+    consumer: async (...given) => orNotYet(await admin.call('probes.consumer', ...given)),
+    unrest: (options) => admin.call('probes.unrest', options),
     async clear(options) {
-      requireNew(options, 'topics')
       const allowed = await worker?.requireAlone('clearRecords', options)
       return orNotYet(await admin.call('probes.clear', options, allowed))
     },

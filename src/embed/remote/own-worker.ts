@@ -72,7 +72,7 @@ export class OwnWorker {
     if (namesakes.length > 0) {
       await poll(new NodeClock(), ENDING_MS, () => !namesakes.some(isOther) || new NotYet(''))
       // A file inherits the topics of those that ran before it.
-      await this.use(namesakes.flatMap((it) => (isOther(it) ? [] : (it.used ?? []))))
+      await this.use(namesakes.flatMap((it) => (isOther(it) ? [] : it.used)))
       found = await look()
     }
     const rival = found.rivals.find(isOther)

@@ -6,10 +6,10 @@ import type { Identity } from '../../env/node/disk/directory-lock.ts'
 const MAX_KNOWN = 1_000
 
 export interface TestWorker {
-  /** Such as `VITEST_POOL_ID=1 in process 70`. Release 0.6.0 sends only the number. */
+  /** Such as `VITEST_POOL_ID=1 in process 70`. */
   readonly name: string
   readonly identity: Identity
-  /** The id of its parent process, which Windows tells no other process. Release 0.7.0 lacks this. */
+  /** The id of its parent process, which Windows tells no other process. */
   readonly parent?: number
 }
 
@@ -18,8 +18,8 @@ export interface Rival extends TestWorker {
   readonly topic: string
   /** False if a client has written them, whose worker the broker cannot know. */
   readonly isSure: boolean
-  /** All its topics that have records. Release 0.6.0 lacks this. */
-  readonly used?: readonly string[]
+  /** All its topics that have records. */
+  readonly used: readonly string[]
 }
 
 /** The connections of `connectBroker` that come from workers, and the topics of each. */

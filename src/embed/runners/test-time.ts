@@ -11,12 +11,11 @@ const SHARE = 2 / 3
 const CLOCK_ERROR_MS = 20
 
 interface Task {
-  readonly name?: string
   readonly timeout?: number
   readonly result?: { readonly startTime?: number }
 }
 
-/** What the context of a matcher says about the running test. Only Vitest 4 has `task`. */
+/** What the context of a matcher says about the running test. Only Vitest has `task`. */
 export interface TestContext {
   readonly currentTestName?: string | undefined
   readonly task?: Task
@@ -26,7 +25,7 @@ export interface TestContext {
 const limits = new WeakMap<object, { readonly test: unknown; readonly endMs: number }>()
 
 export function testTimeOf(broker: object, context: TestContext): TestTime {
-  const task = context.task ?? taskOfVitest3(context)
+  const { task } = context
   const { startMs, limitMs = DEFAULT_LIMIT_MS } = task
     ? { startMs: task.result?.startTime, limitMs: task.timeout }
     : testOfJest()
@@ -50,12 +49,6 @@ export function testTimeOf(broker: object, context: TestContext): TestTime {
 function chargedMs(usedMs: number, limitMs: number): number {
   const ages = timerAgesMs(limitMs).filter((ageMs) => ageMs <= usedMs + CLOCK_ERROR_MS)
   return ages.at(-1) ?? usedMs
-}
-
-/** The worker knows the test that has started last. Of concurrent tests, that may be another. */
-function taskOfVitest3({ currentTestName }: TestContext): Task | undefined {
-  const task: Task | undefined = Reflect.get(globalThis, '__vitest_worker__')?.current
-  return task?.name !== undefined && currentTestName?.endsWith(task.name) ? task : undefined
 }
 
 /** Jest tells a matcher nothing of its test, but jest-circus keeps its state in a global. */

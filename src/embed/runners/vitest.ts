@@ -43,8 +43,8 @@ export const clusterTest: TestAPI<ClusterFixtures> = extending('clusterOptions')
 })
 
 /**
- * Returns `extend` for a test that has these fixtures. Vitest 3 gives a fixture the options that it was
- * defined with, and ignores later ones. There, all are defined again, unless another one is replaced.
+ * Returns `extend` for a test that has these fixtures. Vitest 4.0 gives a fixture the options that it
+ * was defined with, and ignores later ones. There, all are defined again, unless another one is replaced.
  */
 function extending(options: string, defined: object = {}): typeof base.extend {
   if (Reflect.has(base, 'override')) return base.extend.bind(base)
@@ -58,10 +58,7 @@ function extending(options: string, defined: object = {}): typeof base.extend {
   return extend as typeof base.extend
 }
 
-/** Vitest has the signal from 3.2 on. */
-type Context = Pick<TestContext, 'task' | 'onTestFailed' | 'onTestFinished'> & {
-  readonly signal: AbortSignal | undefined
-}
+type Context = Pick<TestContext, 'task' | 'signal' | 'onTestFailed' | 'onTestFinished'>
 
 async function lend<Kafka extends EmbeddedKafka & Reports>(
   kafka: Kafka,
@@ -70,7 +67,7 @@ async function lend<Kafka extends EmbeddedKafka & Reports>(
 ): Promise<void> {
   // A test that times out is explained at once, before its cleanup stops the consumers.
   let atTimeout: string | undefined
-  signal?.addEventListener('abort', () => {
+  signal.addEventListener('abort', () => {
     atTimeout = kafka.explain()
   })
   onTestFailed(() => {

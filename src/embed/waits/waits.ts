@@ -28,7 +28,6 @@ export interface Probes {
   topic(topic: string, reading: Reading): Promise<TopicState | NotYet>
   group(groupId: string, state: GroupState): Promise<GroupSnapshot | NotYet>
   caughtUp(groupId: string, topic: string | undefined): Promise<true | NotYet>
-  /** Release 0.5.0 passes no options. */
   consumer(
     topic: string,
     partition: number | undefined,

@@ -1,7 +1,3 @@
-// These functions find where a receiver starts and where a partition ends. The offset of a record
-// is both the offset and the sequence number of its event.
-import { ErrorCode } from '#protocol'
-import { hasCode } from '../../client/broker-error.ts'
 import { fetchedBatches, recordsOfBatch } from '../../client/fetched-batches.ts'
 import { leaseRoutes, sendToLeader } from '../../client/lease-requests.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../client/offsets.ts'
@@ -103,19 +99,8 @@ function storedSince(
   return client.withRetries(async () => {
     const routes = await leaseRoutes(client, topic)
     const request = { storedSince: { topic, partition, timeMs } }
-    try {
-      const response = await sendToLeader(
-        client,
-        routes,
-        routes.leaders.get(partition) ?? -1,
-        request,
-      )
-      return response.storedSince?.offset ?? -1
-    } catch (error) {
-      // A leader of an earlier release does not know the request.
-      if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return -1
-      throw error
-    }
+    const leader = routes.leaders.get(partition) ?? -1
+    return (await sendToLeader(client, routes, leader, request)).storedSince?.offset ?? -1
   })
 }
 

@@ -64,8 +64,6 @@ export class NodeGroup {
   #generationId: number | undefined
   /** The metadata with which this node has last joined. */
   #metadata = ''
-  /** True while this node stays out of the group, for a member of an earlier release. */
-  #givesWay = false
   #members: readonly Member[] = []
   /** The members whose brokers are alive. `#previous` is this list before its last change. */
   #current: readonly Member[] = []
@@ -107,10 +105,6 @@ export class NodeGroup {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#client.close()
-    await this.#leave()
-  }
-
-  async #leave(): Promise<void> {
     const { client, logger, group, member } = this.#options
     const members = [{ memberId: this.#memberId, groupInstanceId: member }]
     const leaving = client
@@ -125,8 +119,8 @@ export class NodeGroup {
     const isAble = ({ name, declined: ids }: Member) =>
       !ids?.includes(id) && !(name === member && declined?.().includes(id))
     const able = members.filter(isAble)
-    // A member without a list counts on every member doing its share. A node that has begun alone
-    // has no list yet either, and waits for the others before it takes work that it declines.
+    // A node that has begun alone has no list yet, and waits for the others before it takes work
+    // that it declines.
     const isAgreed = members.every((each) => each.declined !== undefined)
     const names = (isAgreed && able.length > 0 ? able : members).map(({ name }) => name)
     const mustTry = isAgreed && able.length === 0
@@ -162,33 +156,12 @@ export class NodeGroup {
 
   async #takePart(): Promise<void> {
     const { declined } = this.#options
-    if (declined !== undefined) await this.#look(declined())
-    if (this.#givesWay) return
+    // A restart of a static member changes its list without a rebalance.
+    if (declined !== undefined && this.#generationId !== undefined)
+      this.#members = (await this.#describe()) ?? this.#members
     const metadata = declined === undefined ? '' : JSON.stringify({ declined: declined() })
     if (this.#generationId === undefined || metadata !== this.#metadata) await this.#join(metadata)
     else await this.#beat(this.#generationId)
-  }
-
-  /**
-   * Reads the members' lists, which a restart of a static member changes without a rebalance. A
-   * member of an earlier release has no list and reads none, so this node stays out of the group
-   * while such a member would leave work to it that it declines.
-   */
-  async #look(declined: readonly string[]): Promise<void> {
-    const { member } = this.#options
-    const members = await this.#describe()
-    if (members === undefined) return
-    const others = members.filter(({ name }) => name !== member)
-    const names = [member, ...others.map(({ name }) => name)]
-    this.#givesWay =
-      others.some((each) => each.declined === undefined) &&
-      declined.some((id) => ownerOf(names, id) === member)
-    if (this.#givesWay) {
-      if (others.length < members.length) await this.#leave()
-      this.#members = others
-      this.#memberId = ''
-      this.#generationId = undefined
-    } else if (this.#generationId !== undefined) this.#members = members
   }
 
   /** Resolves to undefined if the members' lists are needed, and a rebalance hides them. */

@@ -1,8 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { startBroker } from '../../../src/embed/index.ts'
-import { quietLogger } from '../../../src/env/quiet-logger.ts'
-import { NodeGroup, ownerOf } from '../../../src/services/state/node-group.ts'
-import { clusterClient } from '../../cluster-client.ts'
+import { ownerOf } from '../../../src/services/state/node-group.ts'
 import { connectNode } from './node.ts'
 import { caller, workerScript } from './rig.ts'
 
@@ -71,33 +69,3 @@ function ownOf({ connectors }: Awaited<ReturnType<typeof connectNode>>): string[
   const restarts = connectors.metrics().find(({ name }) => name.endsWith('restarts_total'))
   return restarts?.samples.map(({ labels }) => labels?.['connector'] ?? '') ?? []
 }
-
-it('a node leaves all work to a node of an earlier release, which reads no list', async () => {
-  const broker = await startBroker()
-  const client = await clusterClient(broker.bootstrapServers)
-  const options = { client, logger: quietLogger, group: 'g', areBrokers: false, minSessionMs: 0 }
-  const ids = Array.from({ length: 20 }, (_, id) => String(id))
-  let declined: string[] = []
-  const groups = [
-    new NodeGroup({ ...options, member: 'old' }),
-    new NodeGroup({ ...options, member: 'new', declined: () => declined }),
-  ] as const
-  onTestFinished(async () => {
-    await Promise.all(groups.map((group) => group.close()))
-    client.close()
-    await broker.close()
-  })
-  const shares = async () => {
-    await Promise.all(groups.map((group) => group.refresh()))
-    return groups.map((group) => ids.filter((id) => group.owns(id)))
-  }
-  const byHash = ['old', 'new'].map((name) =>
-    ids.filter((id) => ownerOf(['old', 'new'], id) === name),
-  )
-
-  await expect.poll(shares).toEqual(byHash)
-  declined = byHash[1]!.slice(0, 1)
-  await expect.poll(shares).toEqual([ids, []])
-  await groups[0].close()
-  await expect.poll(async () => (await shares())[1]).toEqual(ids)
-})

@@ -209,12 +209,6 @@ it('not.toReceiveRecord warns of a shortened look only if a client has just been
   expect(warned()).toContain('near the time limit')
 })
 
-it('the time limit of a test is found without the task, as in Vitest 3', {
-  timeout: 41_000,
-}, () => {
-  expect(testTimeOf({}, expect.getState()).spareMs).toBeGreaterThan(20_000)
-})
-
 describe('after a slow hook', () => {
   beforeEach(() => sleep(3_000))
 

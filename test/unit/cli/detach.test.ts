@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import { fileURLToPath } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { ownIdentity } from '../../../src/env/node/disk/directory-lock.ts'
 import { connected } from '../../connected.ts'
 import { folderWith } from '../embed/init/files.ts'
 import { OttlaProcess } from './process.ts'
@@ -88,7 +89,8 @@ describe('ottla stop', { timeout: TIMEOUT_MS }, () => {
     onTestFinished(() => void server.close())
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const control = { port: server.address().port, token: 't' }
-    const stale = { pid: process.pid, command: 'ottla serve', paths: [path('notes.json')], control }
+    const own = { id: 'stale', pid: process.pid, identity: ownIdentity(), startedMs: Date.now() }
+    const stale = { ...own, command: 'ottla serve', paths: [path('notes.json')], control }
     mkdirSync(path('.ottla'))
     writeFileSync(path('.ottla/1.json'), JSON.stringify(stale))
     expect((await ottla('stop')).code).toBe(1)

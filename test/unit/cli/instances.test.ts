@@ -102,17 +102,6 @@ describe('ottla status and stop', () => {
     expect([stderr, listed]).toEqual([expect.stringContaining('cannot be written'), []])
   })
 
-  it('take the file of release 0.3.0', async () => {
-    const { path, ottla, status, read } = user()
-    await ottla(`${SERVE} --memory`)
-    const { pid, command, log, paths, control, addresses } = JSON.parse(read('shop/.ottla/1.json'))
-    fs.writeFileSync(paths[0], JSON.stringify({ pid, command, log, paths: [paths[0]], control }))
-    fs.rmSync(path('instances'), { recursive: true })
-    const found = await status('shop/api')
-    expect(await ottla('stop', 'shop/api')).toMatchObject({ code: 0 })
-    expect(found).toMatchObject([{ state: 'running', health: null, addresses, log }])
-  })
-
   it('report a node that has failed, but not one that the user has killed', async () => {
     const { ottla, status } = user()
     await ottla('cluster --detach --port 0 --memory')

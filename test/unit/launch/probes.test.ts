@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { ErrorCode } from '#protocol'
 import { Broker } from '../../../src/broker/broker.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { ControllableClock } from '../../../src/env/controllable/clock.ts'
@@ -129,13 +128,6 @@ describe('a node of a cluster', () => {
     return { nodes, ports, stale, start }
   }
 
-  /** Makes a node answer as one of release 0.5.0 does. */
-  function refuseCallBacks({ context }: Broker): void {
-    const unsupported = { errorCode: ErrorCode.UNSUPPORTED_VERSION }
-    const receive = ({ request = '' }) => (request === 'callBack' ? unsupported : undefined)
-    Reflect.set(context, 'control', [{ receive }, ...context.control])
-  }
-
   it.each([[[BOTH]], [[BOTH, BOTH, BOTH]], [['controller', 'controller', BOTH, 'broker']]])(
     'catches up at the first start of %j',
     async (roles) => {
@@ -183,29 +175,6 @@ describe('a node of a cluster', () => {
     await expect.poll(nodes[0]!.probe).toMatch(/^not ready: node 3 does not say .*no route\n$/)
     await nodes[3]!.broker.stop()
     await expect.poll(nodes[0]!.probe).toBe(OK)
-  })
-
-  it('waits for the call of a broker that cannot be asked to call back', async () => {
-    const { nodes, ports, stale } = await cluster([BOTH, 'broker'])
-    const { serve, probe, clock } = nodes[0]!
-    refuseCallBacks(nodes[1]!.broker)
-    stale[1]!.set(ports[0]!.A, 'nothing')
-    await nodes[1]!.broker.context.settingsWatch!.compare()
-    serve()
-    await clock.advance(31_000)
-    await expect.poll(probe).toContain('node 1 has not reached it: no call has come')
-    stale[1]!.clear()
-    await expect.poll(probe).toBe(OK)
-  })
-
-  it('outwaits a cached name beside a controller that cannot call back', async () => {
-    const { nodes } = await cluster([BOTH, 'controller', BOTH])
-    const { serve, probe, clock } = nodes[0]!
-    refuseCallBacks(nodes[1]!.broker)
-    serve()
-    await expect.poll(probe).toMatch(/node 1 has not reached it: .* \d+ s more to expire/)
-    await clock.advance(30_000)
-    await expect.poll(probe).toBe(OK)
   })
 
   it('catches up while the listener between brokers changes', async () => {

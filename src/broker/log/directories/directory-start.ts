@@ -4,8 +4,8 @@ import type { Log } from '../log.ts'
 import type { LogContext, LogEnv } from '../log-context.ts'
 import { lostFolders, topicIdOf } from '../recovery/lost-folders.ts'
 import {
-  barEarlyReleases,
   DOUBTFUL,
+  makeMarkerFolder,
   markCacheTrusted,
   markCacheUntrusted,
   placeMarker,
@@ -62,7 +62,7 @@ export async function beginStart(
   if (plan.marksUnsynced && !markers.unsynced) placeMarker(disk, `${path}/${UNSYNCED}`)
   if (!plan.marksUnsynced && markers.unsynced) await disk.remove(`${path}/${UNSYNCED}`)
   if (plan.wasClean && markers.lost) await disk.remove(`${path}/${LOST}`)
-  if (wal.isEnabled) barEarlyReleases(disk, path)
+  if (wal.isEnabled) makeMarkerFolder(disk, path)
   await disk.syncDirectory(path)
 
   const names = disk.list(path).flatMap(({ name, isDirectory }) => (isDirectory ? name : []))
@@ -183,7 +183,7 @@ async function trustCache({ disk }: LogEnv, directory: LogDirectory): Promise<vo
   if (directory.offline !== undefined) return
   try {
     await markCacheTrusted(disk, directory.path)
-    if (directory.wal?.isEnabled) barEarlyReleases(disk, directory.path)
+    if (directory.wal?.isEnabled) makeMarkerFolder(disk, directory.path)
     if (directory.offline !== undefined) markCacheUntrusted(disk, directory.path)
   } catch (error) {
     directory.tolerate(error, 'the marker of a failed sync could not be removed')

@@ -1,6 +1,6 @@
 import type { Disk } from '../../../env/env.ts'
 import type { Log } from '../log.ts'
-import { admitEarlyReleases } from '../recovery/markers.ts'
+import { removeMarkerFolder } from '../recovery/markers.ts'
 import { CLEAN_SHUTDOWN, STOPPED } from '../segments/file-names.ts'
 import { storeTails } from '../wal/tails.ts'
 import type { LogDirectory } from './log-directory.ts'
@@ -62,7 +62,7 @@ async function recordStop(
   if (!logs.every(([, log]) => log.isClean)) return
   if (!keepsWal) {
     await wal?.remove()
-    await admitEarlyReleases(disk, path)
+    await removeMarkerFolder(disk, path)
   }
   if (brokerEpoch === undefined) return
   const marker = Buffer.from(JSON.stringify({ version: 0, brokerEpoch }))

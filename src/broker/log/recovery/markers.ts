@@ -82,11 +82,10 @@ export function markCacheTrusted(disk: Disk, directory: string): Promise<void> {
 }
 
 /**
- * Makes releases before 0.3.0 refuse the directory, since they would miss records that only the
- * write-ahead log has. They fail on this folder before they change anything, while 0.3.0 takes it
- * for an untrusted cache. A new version of the write-ahead log would bar 0.3.0, and not 0.1.0.
+ * Gives the marker of an untrusted cache a folder that is never synced. In the log directory, the
+ * marker of each recovery would outlast a power cut, and the next start would need room to write.
  */
-export function barEarlyReleases(disk: Disk, directory: string): void {
+export function makeMarkerFolder(disk: Disk, directory: string): void {
   const path = `${directory}/${DOUBTFUL}`
   try {
     if (!hasMarker(disk, path)) disk.makeDirectory(path)
@@ -97,6 +96,6 @@ export function barEarlyReleases(disk: Disk, directory: string): void {
 }
 
 /** Called when the write-ahead log is durably removed. */
-export async function admitEarlyReleases(disk: Disk, directory: string): Promise<void> {
+export async function removeMarkerFolder(disk: Disk, directory: string): Promise<void> {
   if (!isCacheUntrusted(disk, directory)) await disk.remove(`${directory}/${DOUBTFUL}`)
 }

@@ -65,7 +65,7 @@ export class PartitionFetch implements WaitingFetch, IdlePartition {
   highWatermark = -1
   recentEpochs = NO_EPOCHS
   deletion: EndedEpoch | undefined = undefined
-  /** Undefined for consumers, for followers without batches, and for releases before 0.6.0. */
+  /** Undefined for consumers, and for followers without batches. */
   compaction: CompactionBounds | undefined = undefined
 
   /**

@@ -24,8 +24,8 @@ export class FollowerSession {
   /** True if the leader keeps no session, so that every request names unchanged partitions, too. */
   isRefused = false
   /**
-   * True if a fetch may begin above the durable offset. A leader of an earlier release would take
-   * it for an acknowledgement, so the permission ends with the session.
+   * True if a fetch may begin above the durable offset. A leader allows that only within a
+   * follower's session, and otherwise takes the fetch offset for an acknowledgement.
    */
   mayFetchAhead = false
 

@@ -33,9 +33,9 @@ export interface FetchedLog {
   readonly lastFetchedEpochId: number
   readonly logStartOffset: number
   readonly highWatermark: number
-  /** Its epochs, at least from the last committed record on. Releases before 0.4.0 send none. */
+  /** Its epochs, at least from the last committed record on. */
   readonly recentEpochs: readonly IdentifiedEpoch[]
-  /** See `EpochIds.deletion`. Releases before 0.7.0 send none. */
+  /** See `EpochIds.deletion`. */
   readonly deletion?: EndedEpoch | undefined
 }
 

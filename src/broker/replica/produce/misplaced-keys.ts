@@ -185,10 +185,6 @@ export class MisplacedKeys {
     if (leaderId === brokerId) return this.#searchOwn(request)
     try {
       const response = await peer(leaderId).control({ misplacedKeys: request }, ANSWER_MS)
-      // Release ca0ed28f does not know this request, and topics must work during an upgrade.
-      if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
-        return (request.partitions ?? []).map((partition) => ({ partition }))
-      }
       requireAccepted(response)
       return response.misplacedKeys?.partitions ?? []
     } catch (error) {

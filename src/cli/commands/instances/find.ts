@@ -1,5 +1,5 @@
 // Finds the instances of a folder, of its project and of the user.
-import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import {
@@ -44,7 +44,7 @@ export function allInstances(): Instance[] {
   const others = listedInstances().filter((it) => !near.some((known) => isSame(it, known)))
   return [...near, ...others]
     .filter((it) => isDetached(it) || isAlive(it))
-    .sort((one, other) => (one.startedMs ?? 0) - (other.startedMs ?? 0))
+    .sort((one, other) => one.startedMs - other.startedMs)
 }
 
 /** Returns those that were started in, above or below the current folder, or in its repository. */
@@ -69,9 +69,8 @@ function detachedIn(folder: string): Instance[] {
     const found = /^\d+\.json$/.test(name) ? readInstance(path) : undefined
     if (found === undefined || isCopied(found, path)) return []
     const log = path.replace(/json$/, 'log')
-    const latest = found.id === undefined ? { addresses: addressesIn(log) } : reread(found)
     // The folder may have been moved, and the process then writes only to the list.
-    return { ...found, ...latest, paths: found.paths, folder, log }
+    return { ...found, ...reread(found), paths: found.paths, folder, log }
   })
 }
 
@@ -80,11 +79,4 @@ function isCopied(found: Instance, path: string): boolean {
   const [original = path] = found.paths
   const isOther = orNothing(() => statSync(dirname(original)).ino !== statSync(dirname(path)).ino)
   return isOther === true && isSame(found, readInstance(original))
-}
-
-/** Returns the addresses of `serve` or `cluster` of release 0.3.0, which only the log has. */
-function addressesIn(log: string): string[] {
-  const text = orNothing(() => readFileSync(log, 'utf8')) ?? ''
-  const found = /"addresses":\[([^\]]{1,200})"\]|ready after \d+ ms: (\S+)/.exec(text)
-  return (found?.[1] ?? found?.[2])?.replaceAll('"', '').split(',') ?? []
 }

@@ -13,7 +13,7 @@ const ANSWER_MS = 10_000
 export interface InstanceStatus {
   readonly command: string
   readonly pid: number
-  readonly folder: string | null
+  readonly folder: string
   readonly detached: boolean
   readonly state: 'starting' | 'running' | 'stopping' | 'stopped' | 'failed'
   /** It is null if the instance does not tell it. */
@@ -44,7 +44,7 @@ export function hasEnded({ state }: Pick<InstanceStatus, 'state'>): boolean {
 }
 
 export async function statusOf(instance: Instance): Promise<InstanceStatus> {
-  const { command, pid, folder = null, services = {}, dataDirs = null, log } = instance
+  const { command, pid, folder, services = {}, dataDirs = null, log } = instance
   const condition = await conditionOf(instance)
   return {
     ...{ command, pid, folder, detached: isDetached(instance), ...condition },
@@ -93,7 +93,7 @@ export function statusText(style: Style, status: InstanceStatus): string {
     clients: addresses.join(),
     ...Object.fromEntries(Object.entries(status.services).map(([name, it]) => [name, it.join()])),
     data: dataDirs === null ? '' : dataDirs.join('  ') || 'in memory',
-    folder: status.folder ?? '',
+    folder: status.folder,
     process: hasEnded(status) ? '' : `${status.pid}, in the ${detached ? 'back' : 'fore'}ground`,
     log: status.log ?? (detached ? 'was deleted or moved' : 'its standard output'),
   }).filter(([, text]) => text !== '')

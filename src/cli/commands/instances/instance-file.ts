@@ -1,6 +1,6 @@
 // The file that describes an instance: a process of `ottla serve`, `run` or `cluster`. It is in the
 // user's list. With --detach, copies are in the folder .ottla where the command was typed, and in
-// each data directory. Release 0.3.0 has only those copies, and reads ours.
+// each data directory.
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { type Identity, isSameProcessAlive } from '../../../env/node/disk/directory-lock.ts'
@@ -23,19 +23,17 @@ export interface Instance {
   readonly control?: Control | undefined
   /** It is written as the process exits. */
   readonly end?: { readonly code: number; readonly report: string }
-
-  // Release 0.3.0 writes none of the following.
-  readonly id?: string
+  readonly id: string
   /** Where the command was typed. */
-  readonly folder?: string
-  readonly host?: string
-  readonly identity?: Identity
-  readonly startedMs?: number
+  readonly folder: string
+  readonly host: string
+  readonly identity: Identity
+  readonly startedMs: number
   /** A hash that is equal for starts with the same options. */
   readonly fingerprint?: string
-  /** A hash of the program's variables. Release 0.4.0 does not write it. */
+  /** A hash of the program's variables. */
   readonly variablesHash?: string | undefined
-  /** A short hash of each of those variables, by name. Release 0.5.0 does not write them. */
+  /** A short hash of each of those variables, by name. */
   readonly variableMarks?: Readonly<Record<string, string>> | undefined
   readonly isStopping?: boolean
   /** The time between SIGTERM and SIGKILL that `ottla stop --timeout` has asked for. */
@@ -49,12 +47,12 @@ export interface Instance {
   readonly programGroup?: number | undefined
 }
 
-export function isDetached({ log, id }: Instance): boolean {
-  return log !== undefined || id === undefined
+export function isDetached({ log }: Instance): boolean {
+  return log !== undefined
 }
 
 export function isSame(one: Instance, other: Instance | undefined): boolean {
-  return one.id && other?.id ? one.id === other.id : one.pid === other?.pid
+  return one.id === other?.id
 }
 
 /** Returns the address of each broker. */
@@ -65,7 +63,8 @@ export function brokersOf({ addresses = [] }: Instance): string[] {
 /** Returns undefined if the file is missing, or was not written by Ottla. */
 export function readInstance(path: string): Instance | undefined {
   const file = orNothing(() => JSON.parse(readFileSync(path, 'utf8')))
-  if (!Number.isInteger(file?.pid) || file.pid <= 0 || !Array.isArray(file.paths)) return undefined
+  const hasProcess = Number.isInteger(file?.pid) && file.pid > 0 && file.identity
+  if (!hasProcess || !Array.isArray(file.paths)) return undefined
   return { ...file, paths: [...new Set([...file.paths, path])] }
 }
 
@@ -79,7 +78,7 @@ export function writeInstance(instance: Instance): void {
   for (const path of instance.paths) {
     // Somebody may have deleted one of the folders, and a later start may have made it again.
     const other = readInstance(path)
-    if (other && (other.startedMs ?? 0) > (instance.startedMs ?? 0) && isAlive(other)) continue
+    if (other && other.startedMs > instance.startedMs && isAlive(other)) continue
     orNothing(() => {
       try {
         writeFileSync(`${path}.tmp`, `${JSON.stringify(instance)}\n`, { mode: 0o600 })
@@ -103,9 +102,9 @@ export function removeInstance(instance: Instance): void {
  * Reports whether the process exists, without asking it. Only Linux tells it from a later process
  * with the same id, so no signal may rely on this.
  */
-export function isAlive({ pid, identity, end, startedMs = Date.now() }: Instance): boolean {
+export function isAlive({ pid, identity, end, startedMs }: Instance): boolean {
   if (end !== undefined) return false
-  if (identity !== undefined && process.platform === 'linux') return isSameProcessAlive(identity)
+  if (process.platform === 'linux') return isSameProcessAlive(identity)
   const bootMs = Date.now() - uptime() * 1_000
   // The signal 0 is not delivered.
   return startedMs > bootMs - CLOCK_STEP_MS && orNothing(() => process.kill(pid, 0)) === true

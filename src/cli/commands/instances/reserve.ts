@@ -36,7 +36,7 @@ export async function reserve(
   try {
     const others = await runningHere(folder)
     const same = others.find(
-      ({ fingerprint, variablesHash = hashes.variablesHash }) =>
+      ({ fingerprint, variablesHash }) =>
         fingerprint === hashes.fingerprint && variablesHash === hashes.variablesHash,
     )
     if (same !== undefined) return { same }

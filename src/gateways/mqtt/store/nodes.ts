@@ -12,12 +12,11 @@ const LOOK_MS = 1_000
 /** A node counts as gone after so many failed checks: one may be chance, and writes take time. */
 const MISSES = 2
 const KEPT_RUNS = 1_000
-/** The format of the stored data that this release reads. */
+/** A gateway of 0.8.0 stores no session in parts while one runs whose record lacks this format. */
 const FORMAT = 8
 
 interface NodeRecord {
   readonly run: string
-  readonly format?: number
   readonly positions?: Positions
 }
 
@@ -30,8 +29,6 @@ export class Nodes {
   readonly #client: KafkaClient
   readonly #log: StateLog
   readonly #runs = new Map<number, string>()
-  /** The nodes whose gateway is of a release before `FORMAT`. */
-  readonly #outdated = new Set<number>()
   readonly #progress = new Map<number, NodeRecord>()
   /** The offset of the last record with which each start of a gateway has registered. */
   readonly #offsets = new Map<string, number>()
@@ -52,8 +49,6 @@ export class Nodes {
         this.#runs.set(node, record.run)
         keepNewest(this.#offsets.set(record.run, offset), KEPT_RUNS)
       }
-      if ((record?.format ?? 0) < FORMAT) this.#outdated.add(node)
-      else this.#outdated.delete(node)
       this.#lookLater()
       if (before === undefined || before === record?.run) return
       this.#misses.delete(before)
@@ -68,11 +63,6 @@ export class Nodes {
   /** How many running gateways have a lower id. */
   get rank(): number {
     return [...this.#runs].filter(([id, run]) => id < this.#id && !this.isGone(run)).length
-  }
-
-  /** False while a gateway of an earlier release runs. */
-  get areUpgraded(): boolean {
-    return this.#others().every(([id, run]) => !this.#outdated.has(id) || this.isGone(run))
   }
 
   get hasOthers(): boolean {

@@ -20,7 +20,7 @@ const ROW_BYTES = 300
 const PART_BYTES = 100
 /** A longer session is stored in parts, so that a change writes only those that it touches. */
 const MAX_WHOLE_LENGTH = 4 * 1024
-/** The version of a session that is split up, so that older releases do not take it for whole. */
+/** The version of a session that is split up. */
 const VERSION_WITH_PARTS = 2
 const DIGEST_LENGTH = 22
 const NONE: readonly string[] = []
@@ -34,14 +34,12 @@ export class SessionTable {
   onUnused: ((filter: string) => void) | undefined
   readonly #log: StateLog
   readonly #uses = new Map<string, number>()
-  readonly #mayUseParts: () => boolean
   /** The further records of large sessions, by the hash of the session's name. */
   readonly #parts = new Map<string, SessionParts>()
   /** Changes of those records, by the same hash. They apply with the session's next own record. */
   readonly #pending = new Map<string, PartChange[]>()
 
-  constructor(log: StateLog, mayUseParts = () => true) {
-    this.#mayUseParts = mayUseParts
+  constructor(log: StateLog) {
     this.#log = log
     log.on(Kind.session, (name, { offset, value }) => this.#apply(name, offset, value?.toString()))
     log.on(Kind.part, (key, { value }) => {
@@ -83,7 +81,7 @@ export class SessionTable {
     filters?: readonly string[],
   ): Promise<number | undefined> {
     const whole = filters === undefined ? record && encode(record) : undefined
-    const isLarge = whole === undefined || (whole.length > MAX_WHOLE_LENGTH && this.#mayUseParts())
+    const isLarge = whole === undefined || whole.length > MAX_WHOLE_LENGTH
     const large = isLarge ? record : undefined
     const text = large ? encode(withoutParts(large), VERSION_WITH_PARTS) : whole
     const digest = digestOf(name)

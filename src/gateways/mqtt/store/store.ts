@@ -181,7 +181,7 @@ function contextOf(
   const machineClock = client.world.clock
   const log = new StateLog(client, env, onLoss)
   const nodes = new Nodes(config.get('node.id'), client, log)
-  const table = new SessionTable(log, () => nodes.areUpgraded)
+  const table = new SessionTable(log)
   const counts = { deliveries: 0, subscriptions: 0, subscriptionsBytes: 0 }
   const maxBytes = memoryLimits(config, (key) => {
     if (key === 'ottla.mqtt.subscriptions.max.bytes') return counts.subscriptionsBytes

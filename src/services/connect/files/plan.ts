@@ -26,13 +26,8 @@ export type Plan = {
   readonly schema: string | null
 }
 
-/** Encodes plans, in version 1 if that suffices, so that an earlier release can read them. */
 export function stateOf(plans: readonly Plan[]): JsonObject {
-  const files = plans.flatMap(({ objects: [object, other], first, next, runs, schema }) => {
-    const isPlain = object?.part === 'values' && /^(parquet|json)$/.test(object.format)
-    return isPlain && !other && runs.length === 0 && !schema ? { key: object.key, first, next } : []
-  })
-  return files.length === plans.length ? { version: 1, files } : { version: 2, files: plans }
+  return { version: 2, files: plans }
 }
 
 export function plansIn(state: JsonObject | undefined): Plan[] {

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { heartbeatFromWire } from '../../../../src/broker/controller/control-messages.ts'
 import { placeReplicas } from '../../../../src/broker/controller/replica-placement.ts'
 import { ConfigResourceType } from '../../../../src/broker/metadata/metadata-image.ts'
 import { codeOf } from '../../code-of.ts'
@@ -223,29 +222,6 @@ describe('brokers and the controller', () => {
     await expect.poll(() => node.store.current.brokers.get(3)?.fenced).toBe(true)
     expect(node.store.current.brokers.get(2)?.fenced).toBe(false)
     expect(node.store.current.brokers.get(1)?.fenced).toBe(false)
-  })
-
-  it('a broker of a release without short sessions gets a long one', async () => {
-    const node = await startNode()
-    for (const [brokerId, ofRelease] of [
-      [2, {}],
-      [3, { acceptsShortSession: true }],
-    ] as const) {
-      const brokerEpoch = await registered(node, brokerId)
-      const heartbeat = heartbeatFromWire({ brokerId, brokerEpoch, ...ofRelease })
-      await node.controller.brokers.heartbeat(heartbeat)
-    }
-    const fenced = () => [2, 3].map((id) => node.store.current.brokers.get(id)?.fenced)
-    for (const expected of [
-      [false, true],
-      [true, true],
-    ]) {
-      for (let elapsedMs = 0; elapsedMs < 9_000; elapsedMs += 200) {
-        node.clock.advance(200)
-        await settled(node)
-      }
-      await expect.poll(fenced).toEqual(expected)
-    }
   })
 
   it('a controller that was suspended fences no broker for that time', async () => {

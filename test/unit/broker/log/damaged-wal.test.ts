@@ -4,7 +4,7 @@ import { RETRY_MS } from '../../../../src/broker/log/disk-errors.ts'
 import { PAGE_BYTES } from '../../../../src/broker/log/wal/format.ts'
 import { NOW_MS } from '../../manual-clock.ts'
 import { append, batchOf, checkpointText } from './harness.ts'
-import { Machine, SEGMENT, written } from './timed-machine.ts'
+import { Machine, SEGMENT } from './timed-machine.ts'
 
 const WAL = '/data/ottla-0.wal'
 const HIGH_WATERMARKS = '/data/replication-offset-checkpoint'
@@ -325,22 +325,3 @@ it.each(['.index', '.timeindex', '.txnindex'])(
     expect((await scene.tool('verify /data')).text).toMatch(/^9 partitions.*no records lost\n$/)
   },
 )
-
-it('releases before 0.3.0 are barred for as long as there is a write-ahead log', async () => {
-  const machine = await written(9)
-  const disks = await machine.disksDuring(async () => {
-    await machine.stop()
-    await machine.start('lost', { 'ottla.log.wal.max.bytes': '0' })
-    await machine.stop()
-  })
-  // They read this file before they change anything.
-  const states = disks.map((disk) => {
-    disk.cutPower('lost')
-    return {
-      hasWal: disk.files().includes(WAL),
-      read: () => disk.readWhole('/data/.ottla-doubtful'),
-    }
-  })
-  for (const { hasWal, read } of states) if (hasWal) expect(read).toThrow('EISDIR')
-  expect([states[0]!.hasWal, states.at(-1)!.read()]).toEqual([true, undefined])
-})

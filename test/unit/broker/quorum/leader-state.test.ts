@@ -6,7 +6,7 @@ import { voterOf } from './raft-world.ts'
 const voters = new VoterSet([1, 2, 3].map((id) => voterOf(id, `disk-${id}`)))
 const newLeader = () => new LeaderState(voterOf(1, 'disk-1'), () => voters, 0, 1_000)
 
-function fetchOf(id: number, offset: number, followedAtMs?: number) {
+function fetchOf(id: number, offset: number, followedAtMs = 0) {
   return { replica: { id, directoryId: `disk-${id}` }, offset, highWatermark: offset, followedAtMs }
 }
 
@@ -19,15 +19,8 @@ it('fetches that waited during a hold-up do not prove that the voters still foll
     leader.fetched(fetchOf(3, 10), 10, nowMs)
   }
   expect(leader.majorityFollowedAtMs(10_003)).toBe(2_000)
-  expect(leader.areFetchesDated).toBe(false)
   leader.fetched(fetchOf(2, 10, 10_002), 10, 10_004)
   expect(leader.majorityFollowedAtMs(10_005)).toBe(10_002)
-})
-
-it('a voter of an earlier release has followed since the fetch before its last', () => {
-  const leader = newLeader()
-  for (const nowMs of [2_000, 2_250]) leader.fetched(fetchOf(2, 10), 10, nowMs)
-  expect(leader.majorityFollowedAtMs(2_300)).toBe(2_000)
 })
 
 it('a leader remembers its voters, however many observers fetch from it', () => {

@@ -224,7 +224,8 @@ describe('a leader', () => {
     bench.flush()
     bench.waits(2 * FETCH_TIMEOUT_MS)
     for (const isSure of [false, true]) {
-      bench.hears(bench.fetch(3, bench.log.endOffset, bench.raft.epoch))
+      const followedAtMs = isSure ? bench.nowMs : 0
+      bench.hears({ ...bench.fetch(3, bench.log.endOffset, bench.raft.epoch), followedAtMs })
       expect([bench.raft.isActive, bench.raft.isSureToLead(bench.nowMs)]).toEqual([true, isSure])
     }
   })

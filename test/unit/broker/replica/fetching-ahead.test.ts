@@ -39,7 +39,7 @@ it('a follower fetches while it syncs, and only what it has synced is committed'
   }
 })
 
-it('a follower names only durable offsets to a leader of an earlier release', async () => {
+it('a follower names only durable offsets to a leader that has not allowed more', async () => {
   const { cluster, leader, copy, send } = await withSlowFollower(100)
   const respond = leader.respond.bind(leader)
   const ahead: number[] = []

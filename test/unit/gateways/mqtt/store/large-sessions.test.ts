@@ -1,10 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import type { EmbeddedBroker } from '../../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../../src/embed/index.ts'
-import { quietLogger } from '../../../../../src/env/quiet-logger.ts'
-import { Nodes } from '../../../../../src/gateways/mqtt/store/nodes.ts'
-import { StateLog } from '../../../../../src/gateways/mqtt/store/state-log.ts'
-import { clusterClient } from '../../../../cluster-client.ts'
 import { Device, type DeviceOptions, numbers } from './device.ts'
 
 const STATE_TOPIC = '_ottla_mqtt'
@@ -100,22 +96,4 @@ it('disconnects a client whose session is too large to store', async () => {
   onTestFinished(() => broker.faults.clear())
   await expect(device.subscribe('more')).rejects.toThrow('closed')
   expect((await device.next('disconnect')).reasonCode).toBe(0x97)
-})
-
-it('knows of a gateway that cannot read parts, until that has been upgraded', async () => {
-  const client = await clusterClient(broker.bootstrapServers, { timeoutMs: 30_000 })
-  const log = new StateLog(client, { clock: client.world.clock, logger: quietLogger }, () => {})
-  const nodes = new Nodes(7, client, log)
-  onTestFinished(() => {
-    for (const part of [nodes, log, client]) part.close()
-  })
-  await join()
-  const { key, value } = (await broker.records(STATE_TOPIC))[0]!
-  const after = async (text: string) => {
-    await broker.produce(STATE_TOPIC, [{ key, value: text }])
-    await log.catchUp()
-    return nodes.areUpgraded
-  }
-  expect(await after(`${value}`.replace(',"format":8', ''))).toBe(false)
-  expect(await after(`${value}`)).toBe(true)
 })
