@@ -3,11 +3,15 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { builtRelease } from '../../bench/releases.ts'
 import { RELEASES } from '../../test/releases/archives.ts'
 import { newestOf, root } from '../runner/checkout.ts'
-import { download } from '../runner/download.ts'
-import { installOnce, quietNpm, ToolchainMissing, toolsFolder } from '../runner/toolchains.ts'
+import { ToolchainMissing, toolsFolder } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
+
+export function lastRelease(): string {
+  return newestRelease(RELEASES)
+}
 
 function newestRelease(releases: readonly string[]): string {
   try {
@@ -19,23 +23,10 @@ function newestRelease(releases: readonly string[]): string {
   }
 }
 
-export function lastRelease(): string {
-  return newestRelease(RELEASES)
-}
-
 function unpack(commit: string, folder: string): void {
   const archive = join(folder, 'release.tar')
   execFileSync('git', ['archive', `--output=${archive}`, commit], { cwd: root })
   execFileSync('tar', ['-xf', archive], { cwd: folder })
-}
-
-/** Returns the folder of a release, which it builds on first use with the packages of its lock. */
-function builtRelease(commit: string): string {
-  return installOnce(`release-${commit}`, (target) => {
-    unpack(commit, target)
-    download('npm', ['ci', ...quietNpm], target)
-    execFileSync('npm', ['run', 'build'], { cwd: target })
-  })
 }
 
 export function lastReleaseMain(): string {

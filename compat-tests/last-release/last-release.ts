@@ -1,7 +1,7 @@
 // last-release.ts kafkajs|examples
 //
 // Runs the suite `kafkajs` or the examples of the last release, as that release has them, against
-// today's package. A failure is a break of the first promise, or a wrong result that is corrected.
+// today's package. A failure is a break of what its manual shows, or a corrected result.
 import { equal, ok } from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'

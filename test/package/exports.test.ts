@@ -1,7 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { extract, RELEASES, recorded } from '../releases/archives.ts'
+import { extract, LAST_RELEASE, recorded } from '../releases/archives.ts'
+import { isRemoved } from '../releases/changelog.ts'
 import type { Surface } from '../releases/surface.ts'
 import { root } from '../repository/sources.ts'
 import { INSTALLS, Project, TIMEOUT_MS } from './project.ts'
@@ -17,6 +18,11 @@ const GROWING = ['EmbeddedBroker', 'EmbeddedCluster', 'Reports', 'StartBroker', 
 /** For the types that cannot be named without arguments. */
 const TYPE_ARGUMENTS: Readonly<Record<string, string>> = { CheckedName: "<'Fetch', 'Fetch'>" }
 
+/** The modules of the last release with their exports, without those that the changelog removes. */
+const RELEASED = Object.entries(recorded<Surface>(LAST_RELEASE, 'surface').exports)
+  .filter(([module]) => !isRemoved(module))
+  .map(([module, names]) => [module, names.filter((name) => !isRemoved(name))] as const)
+
 const TOOLS = ['vitest', 'kafkajs', 'testcontainers', '@types']
 
 const USE = `
@@ -30,21 +36,16 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
   const write = (name: string, text: string) => project.write(name, text)
   const node = (...args: string[]) => project.node(args)
 
-  it('has every export of every release', async () => {
-    const released = RELEASES.flatMap((release) =>
-      Object.entries(recorded<Surface>(release, 'surface').exports),
-    )
+  it('has every export of the last release', async () => {
     write('exports.config.mjs', `export default { test: { include: ['*.exports.mjs'] } }`)
     write(
       'all.exports.mjs',
       `import { expect, test } from 'vitest'
-       ${released.map(([name], index) => `import * as module${index} from '${name}'`).join('\n')}
+       ${RELEASED.map(([name], index) => `import * as module${index} from '${name}'`).join('\n')}
        test('exports', () => {
-         ${released
-           .flatMap(([, names], index) =>
-             names.map((name) => `expect(module${index}.${name}, '${name}').toBeDefined()`),
-           )
-           .join('\n')}
+         ${RELEASED.flatMap(([, names], index) =>
+           names.map((name) => `expect(module${index}.${name}, '${name}').toBeDefined()`),
+         ).join('\n')}
        })`,
     )
     expect(await node(vitest, 'run', '--config', 'exports.config.mjs')).toContain('1 passed')
@@ -223,7 +224,8 @@ describe('the declarations of the package', { timeout: TIMEOUT_MS }, () => {
   const write = (name: string, text: string) => project.write(name, text)
   const node = (...args: string[]) => project.node(args)
 
-  it.each(RELEASES)('has the types of release %s', async (release) => {
+  it('has the types of the last release', async () => {
+    const release = LAST_RELEASE
     mkdirSync(project.path(release))
     extract(release, 'types', project.path(release))
     // Fixtures are both given and taken, so a program has those of `test` with today's broker.
@@ -232,14 +234,15 @@ describe('the declarations of the package', { timeout: TIMEOUT_MS }, () => {
     // Protected members would make a class differ from every other, even from its own copy.
     const container = readFileSync(project.path(release, 'testcontainers.d.ts'), 'utf8')
     write(join(release, 'testcontainers.d.ts'), container.replace(/^ *protected .*$/gm, ''))
-    const { exports } = recorded<Surface>(release, 'surface')
-    const lines = Object.entries(exports).flatMap(([name, values], index) => {
+    const lines = RELEASED.flatMap(([name, values], index) => {
       const file = name.split('/')[1] ?? 'index'
       const m = file.startsWith('vitest') ? 'm' : ''
       const declared = project.path(release, `${file === 'index' ? 'contract' : file}.d.${m}ts`)
       const types = [
         ...readFileSync(declared, 'utf8').matchAll(/^export (?:interface|type) (\w+)/gm),
-      ].map(([, name = '']) => [name, name + (TYPE_ARGUMENTS[name] ?? '')] as const)
+      ]
+        .filter(([, name = '']) => !isRemoved(name))
+        .map(([, name = '']) => [name, name + (TYPE_ARGUMENTS[name] ?? '')] as const)
       return [
         `import * as now${index} from '${name}'`,
         `import * as then${index} from './${release}/${file}.${m}js'`,

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -7,6 +7,9 @@ const HERE = fileURLToPath(new URL('.', import.meta.url))
 
 /** Each release has a folder here, named by its commit. */
 export const RELEASES = readdirSync(HERE).filter((name) => /^[0-9a-f]{8}$/.test(name))
+
+/** Only this release keeps its surface and its types. */
+export const LAST_RELEASE = RELEASES.find((name) => existsSync(fileOf(name, 'surface.json')))!
 
 export function fileOf(release: string, name: string): string {
   return join(HERE, release, name)

@@ -1,7 +1,8 @@
 // node test/releases/record.ts CHECKOUT
 //
-// Records what the release in that checkout promises, in a folder here, and raises the minor
-// number of the version. The checkout must be built, with `npm ci`.
+// Records what the release in that checkout promises, in a folder here, deletes the surface and the
+// types of the release before, and raises the minor number of the version. The checkout must be
+// built, with `npm ci`.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -150,6 +151,10 @@ for (const [name, deploy] of Object.entries(DEPLOYMENTS)) {
     const content = resume(deployment).then(() => contentOf(deployment))
     save(name, await content.finally(() => deployment.end()))
   })
+}
+
+for (const former of RELEASES.filter((each) => each !== release)) {
+  for (const name of ['surface.json', 'types.tar.gz']) rmSync(fileOf(former, name), { force: true })
 }
 
 // What is committed from now on belongs to the next release.

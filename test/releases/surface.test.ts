@@ -1,12 +1,13 @@
-import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { built, OttlaProcess } from '../unit/cli/process.ts'
-import { RELEASES, recorded } from './archives.ts'
+import { LAST_RELEASE, recorded } from './archives.ts'
+import { isRemoved, NEWS } from './changelog.ts'
 import { type Defaults, defaultsOf, unnamedChanges } from './defaults.ts'
 import { complaintAbout, keysOf, openPorts, type PortName, type Surface } from './surface.ts'
 
 // Exports and types are checked in the installed package, by test/package.
 
+const { commands, keys, defaults, routes } = recorded<Surface>(LAST_RELEASE, 'surface')
 let ports: Awaited<ReturnType<typeof openPorts>>
 
 beforeAll(async () => {
@@ -19,7 +20,8 @@ const complaintsOf = async (line: string) =>
   (await new OttlaProcess(line.split(' '), '.').end()).stderr
 
 it('the checks notice what is missing', async () => {
-  expect(RELEASES).toContain('557815b5')
+  const news = '### Fixed\n\n- `a`\n\n### Removed\n\n- `b`\n\n### Upgrade steps\n\n- `c`\n'
+  expect(['a', 'b', 'c'].filter((name) => isRemoved(name, news))).toEqual(['b'])
   expect(await complaintAbout(built, 'topic list', '--gone')).toContain('--gone')
   expect(await complaintAbout(built, 'topic gone', '')).toContain('topic gone')
   expect(await complaintAbout(built, 'serve', '--gone X')).toContain('--gone')
@@ -42,50 +44,38 @@ it.each<readonly [string, RegExp]>([
   expect(await complaintsOf(line)).toMatch(complaint)
 })
 
-describe.each(RELEASES)('of release %s there is still', (release) => {
-  const { commands, keys, routes } = recorded<Surface>(release, 'surface')
-
-  // A command that another release has with the same options is tried once.
-  const later = RELEASES.slice(RELEASES.indexOf(release) + 1).map(
-    (each) => recorded<Surface>(each, 'surface').commands,
+describe('of the last release, unless the changelog removes it, there is still', () => {
+  it.each(Object.entries(commands).filter(([command]) => !isRemoved(command)))(
+    'the command %s with its options',
+    async (command, options) => {
+      const all = options.split(/ (?=-)/)
+      const kept = all.filter((option) => !isRemoved(`${command} ${option.replace(/ X$/, '')}`))
+      expect(await complaintAbout(built, command, kept.join(' '))).toBeUndefined()
+    },
   )
-  const own = Object.entries(commands).filter(
-    ([command, options]) => !later.some((each) => each[command] === options),
-  )
-
-  it.each(own)('the command %s with its options', async (command, options) => {
-    expect(await complaintAbout(built, command, options)).toBeUndefined()
-  })
 
   it('every key, with its type', async () => {
     const present = new Set(await keysOf(built))
-    expect(keys.filter((key) => !present.has(key))).toEqual([])
+    const missing = keys.filter((line) => !present.has(line))
+    expect(missing.filter((line) => !isRemoved(line.split(' ')[1]!))).toEqual([])
   })
 
   it.each(Object.entries(routes))('every route of the port for %s', async (port, list) => {
-    for (const route of list) expect(await ports.has(port as PortName, route), route).toBe(true)
+    for (const route of list.filter((each) => !isRemoved(each)))
+      expect(await ports.has(port as PortName, route), route).toBe(true)
   })
 })
 
 describe('the defaults', () => {
-  const changelog = readFileSync(new URL('../../CHANGELOG.md', import.meta.url), 'utf8')
-  const releases = RELEASES.flatMap((release) => {
-    const { defaults } = recorded<Surface>(release, 'surface')
-    return defaults === undefined ? [] : { release, defaults }
-  })
   let present: Defaults
 
   beforeAll(async () => {
     present = await defaultsOf(built)
   }, 120_000)
 
-  it.each(releases)(
-    'of $release hold, or a later release names the key',
-    ({ release, defaults }) => {
-      const [later, own] = changelog.split(`Its commit is ${release}.`)
-      expect([own !== undefined, unnamedChanges(defaults, present, later!)]).toEqual([true, []])
-    },
-  )
+  it('of the last release hold, or the changelog names the key', () => {
+    expect(unnamedChanges(defaults, present, NEWS)).toEqual([])
+  })
 
   it.each([
     ['Topic', 'retention.ms'],

@@ -9,8 +9,7 @@ export interface Surface {
   readonly commands: Readonly<Record<string, string>>
   /** As `keysOf` returns them. */
   readonly keys: readonly string[]
-  /** The releases before 0.6.0 have none recorded. */
-  readonly defaults?: Defaults
+  readonly defaults: Defaults
   /** For each port, such as "GET /subjects/1/versions". */
   readonly routes: Readonly<Record<PortName, readonly string[]>>
   /** The names that each module of the package exports. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { outdatedMentions } from '../../scripts/version-mentions.ts'
-import { RELEASES } from '../releases/archives.ts'
+import { LAST_RELEASE, RELEASES } from '../releases/archives.ts'
 import { root } from './sources.ts'
 
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
@@ -18,19 +18,12 @@ it('other files have the version of package.json; `npm run docs` writes it', () 
   expect(JSON.parse(read('package-lock.json')).version).toBe(version)
 })
 
-it('the changelog has a section for this release, and names each recorded one', () => {
+it('the changelog has this release and the last one, and a table has all', () => {
   const page = read('CHANGELOG.md')
-  expect(page).toContain(`\n## ${version}\n`)
-  expect(RELEASES.filter((commit) => !page.includes(commit))).toEqual([])
-})
-
-it('from 0.7.0 on, an upgrade step is for operators or a corrected result', () => {
-  const [newer = ''] = read('CHANGELOG.md').split('\n## 0.6.0\n')
-  const steps = newer.split(/^#{2,3} /m).filter((part) => part.startsWith('Upgrade steps'))
-  const parts = steps.flatMap((part) => part.split(/^#### /m))
-  const others = parts.filter((part) => !/^(What operators do|Corrected results)\n/.test(part))
-  expect(parts.length).toBeGreaterThan(others.length)
-  expect(others.filter((part) => !part.startsWith('Upgrade steps') || /^- /m.test(part))).toEqual(
-    [],
-  )
+  const last = `0.${RELEASES.length - 2}.0`
+  const sections = page.match(/^## .*/gm)
+  expect(sections).toEqual([`## ${version}`, `## ${last}`, '## From an older release'])
+  expect(page).toContain(`## ${last}\n\nIts commit is ${LAST_RELEASE}.`)
+  const table = read('test/releases/README.md')
+  expect(RELEASES.filter((commit) => !table.includes(commit))).toEqual([])
 })

@@ -36,7 +36,6 @@ export const command: ClientCommand = {
       options: {
         from: {
           argument: 'WHERE',
-          aliases: ['offset'],
           doc: `start, end, an offset, +N after the start, or a time: ${TIME_FORMS} (default: end)`,
         },
         'from-beginning': { doc: 'short for --from start' },
@@ -45,7 +44,6 @@ export const command: ClientCommand = {
         number: {
           short: 'n',
           argument: 'N',
-          aliases: ['max-messages'],
           doc: 'stop after N records',
         },
         exit: { short: 'e', doc: 'stop at the end of the topic' },

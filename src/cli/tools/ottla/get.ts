@@ -30,7 +30,6 @@ export const command: ClientCommand = {
         history: { doc: 'print all records of the key, with its tombstones, oldest first' },
         'as-of': {
           argument: 'TIME',
-          aliases: ['at'],
           doc: `omit records with a later timestamp: ${TIME_FORMS}`,
         },
         from: { argument: 'OFFSET', doc: 'with --history: omit records before this offset' },

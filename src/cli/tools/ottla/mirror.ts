@@ -7,13 +7,12 @@ import { listView, mirrorView } from '../mirror/views.ts'
 import type { ClientCommand } from './command.ts'
 import { all, done } from './output.ts'
 
-const topicOption = { short: 't', argument: 'TOPIC,…', aliases: ['topics'] } as const
+const topicOption = { short: 't', argument: 'TOPIC,…' } as const
 
 const createOptions = {
   source: {
     short: 's',
     argument: 'HOST:PORT,…',
-    aliases: ['from'],
     doc: 'brokers of the cluster to copy from, as the brokers here reach them',
   },
   'source-config': { argument: 'FILE', doc: 'client properties for the source: TLS, SASL' },

@@ -77,7 +77,6 @@ export const command: ClientCommand = {
         'replication-factor': {
           short: 'r',
           argument: 'N',
-          aliases: ['replicas'],
           doc: "replication factor (default: the cluster's)",
         },
         config: { short: 'c', argument: 'KEY=VALUE', doc: 'configuration; repeatable' },
