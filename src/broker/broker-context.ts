@@ -76,7 +76,6 @@ export function makeBrokerContext(
     likeRefusals: config.release && new LikeRefusals(config.release.name),
     settingsWatch: node.settingsWatch,
     reachability: node.reachability,
-    olderCallers: node.olderCallers,
     telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
     control: [
       metadataLog,
@@ -90,7 +89,7 @@ export function makeBrokerContext(
       positions,
       topicClients,
       node.diskWatch,
-      ...[node.settingsWatch, node.reachability],
+      ...[node.settingsWatch, node.reachability, node.olderCallers],
       checks.misplacedKeys,
       ...(channel === undefined
         ? []

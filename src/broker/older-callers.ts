@@ -3,7 +3,7 @@ import type { Endpoint } from '../base/host-port.ts'
 import type { Logger } from '../env/env.ts'
 import { COMMIT_REPORTS_FEATURE } from './controller/features.ts'
 import type { MetadataImage } from './metadata/metadata-image.ts'
-import { isOlderNodeAt, isTooOld, OlderNode } from './peer/older-node.ts'
+import { isTooOld, OlderNode } from './peer/older-node.ts'
 import type { Peers } from './peer/peers.ts'
 import type { Voter } from './quorum/voter-set.ts'
 
@@ -59,7 +59,7 @@ export class OlderCallers {
     const isOlder =
       endpoint &&
       (await this.#calledBack.getOrInsertComputed(connection, () =>
-        isOlderNodeAt(controllers, endpoint, CALL_BACK_MS),
+        controllers.isOlderAt(endpoint, CALL_BACK_MS),
       ))
     const broker = metadata.current.brokers.get(nodeId)
     // A restore and an import register brokers without endpoints, which have never run.

@@ -5,7 +5,7 @@ import { quietLogger } from '../env/quiet-logger.ts'
 import type { NodeLogin } from '../security/node-login.ts'
 import { nodeLogins } from './node.ts'
 import type { BrokerOptions } from './options.ts'
-import { isOlderNodeAt, OlderNode } from './peer/older-node.ts'
+import { OlderNode } from './peer/older-node.ts'
 import { Peers } from './peer/peers.ts'
 import { configuredServers, configuredVoters } from './quorum/quorum-config.ts'
 import { storedNodes } from './quorum/stored-nodes.ts'
@@ -39,8 +39,7 @@ export async function requireRecentNodes(
     const peers = new Peers({ clock, network: env.network, logger: quietLogger, ...own })
     const places = new Map(endpoints.map((each) => [hostPort(each.host, each.port), each]))
     return [...places].map(async ([address, endpoint]) => {
-      if (await isOlderNodeAt(peers, endpoint, ANSWER_MS))
-        throw new OlderNode(`the node at ${address}`)
+      if (await peers.isOlderAt(endpoint, ANSWER_MS)) throw new OlderNode(`the node at ${address}`)
     })
   }
   const { toBrokers, toControllers } = nodeLogins(options)

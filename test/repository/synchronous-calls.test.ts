@@ -32,6 +32,7 @@ const REMAINING: Record<string, Record<string, string>> = {
     'quorum/first-records.ts': 'makeDirectory readWhole',
     'quorum/log-origin.ts': 'readWhole',
     'quorum/quorum-state.ts': 'readWhole',
+    'quorum/stored-nodes.ts': 'list readWhole',
     'replica/leader/unreported-commits.ts': 'readWhole',
     'tiered/lease.ts': 'identityOf readWhole',
   },

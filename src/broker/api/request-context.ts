@@ -100,10 +100,6 @@ export interface BrokerContext {
   ) => Promise<string | undefined>
   /** The receivers of messages from other nodes. The first that knows a message answers it. */
   readonly control: readonly ControlReceiver[]
-  /** Rejects with `KafkaError` for the message of a node whose release is too old. */
-  readonly olderCallers?: {
-    admit(request: ControlRequest, connection: object): Promise<void> | undefined
-  }
 }
 
 /**
@@ -114,7 +110,9 @@ export interface BrokerContext {
 export interface ControlReceiver {
   /** Sees each message first, even one from another cluster. It may throw as `receive` does. */
   inspect?(request: ControlRequest): void
-  receive(
+  /** Sees each message of this cluster before any is answered, and may reject as `receive` does. */
+  admit?(request: ControlRequest, connection: object): Promise<void> | undefined
+  receive?(
     request: ControlRequest,
     connection: Pick<Caller, 'connectionId' | 'closed' | 'onClose'>,
   ): ControlResponseBody | Promise<ControlResponseBody> | undefined

@@ -1,14 +1,27 @@
 // A node works only with nodes of the previous release or a later one.
-import { CONTROL_VERSION, type ControlResponse, SHARED_CONTROL_VERSION } from '#protocol'
-import type { Endpoint } from '../../base/host-port.ts'
+import {
+  CONTROL_VERSION,
+  type ControlPeer,
+  type ControlResponse,
+  type RequestDrafts,
+  type Responses,
+  SHARED_CONTROL_VERSION,
+} from '#protocol'
 import { version } from '../../base/version.ts'
 import { NetworkError } from '../../env/env.ts'
-import type { Peer } from './peer.ts'
-import type { Peers } from './peers.ts'
 
 /** The minor number of the previous release. */
 const PREVIOUS = CONTROL_VERSION - 1
 export const BROKER_RESOURCE = 4
+
+interface AskedPeer extends ControlPeer {
+  request(
+    name: 'DescribeConfigs',
+    apiVersion: number,
+    request: RequestDrafts['DescribeConfigs'],
+    timeoutMs: number,
+  ): Promise<Responses['DescribeConfigs']>
+}
 
 /** Thrown in place of talking to a node whose release is older than the previous one. */
 export class OlderNode extends NetworkError {
@@ -29,7 +42,7 @@ export function isTooOld(minor: number): boolean {
 /** Resolves to the minor number of the release that has sent `response`, or to 7 for any before 0.8. */
 export async function releaseOf(
   response: ControlResponse,
-  peer: Pick<Peer, 'control' | 'request'>,
+  peer: AskedPeer,
   timeoutMs: number,
 ): Promise<number> {
   if (response.version !== SHARED_CONTROL_VERSION) return response.version ?? 0
@@ -44,22 +57,4 @@ export async function releaseOf(
   const request = { resources: [resource], includeDocumentation: true }
   const { results } = await peer.request('DescribeConfigs', 4, request, timeoutMs)
   return results[0]?.configs[0]?.documentation?.includes('the operating system chooses it') ? 7 : 8
-}
-
-/** Resolves to undefined if no node of this cluster answers at the address. */
-export async function isOlderNodeAt(
-  peers: Peers,
-  endpoint: Endpoint,
-  timeoutMs: number,
-): Promise<boolean | undefined> {
-  const peer = peers.to(endpoint)
-  try {
-    const { errorCode } = await peer.control({ quorumState: {} }, timeoutMs)
-    return errorCode ? undefined : false
-  } catch (error) {
-    if (!(error instanceof NetworkError)) throw error
-    return error instanceof OlderNode || undefined
-  } finally {
-    peer.close()
-  }
 }

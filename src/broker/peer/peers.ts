@@ -1,6 +1,7 @@
 import type { Endpoint } from '../../base/host-port.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import type { Clock, Logger, Network } from '../../env/env.ts'
+import { type Clock, type Logger, type Network, NetworkError } from '../../env/env.ts'
+import { OlderNode } from './older-node.ts'
 import { type Peer, type PeerLogin, type PeerTraffic, ReconnectingPeer } from './peer.ts'
 
 export interface PeersOptions {
@@ -50,6 +51,20 @@ export class Peers {
     this.#open.add(peer)
     if (this.#closed) peer.close()
     return peer
+  }
+
+  /** Asks whether a node is too old. Resolves to undefined if none of this cluster answers there. */
+  async isOlderAt(endpoint: Endpoint, timeoutMs: number): Promise<boolean | undefined> {
+    const peer = this.to(endpoint)
+    try {
+      const { errorCode } = await peer.control({ quorumState: {} }, timeoutMs)
+      return errorCode ? undefined : false
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error
+      return error instanceof OlderNode || undefined
+    } finally {
+      peer.close()
+    }
   }
 
   /** Fails the requests to this address, or to any, that have got no byte for `silentMs`. */

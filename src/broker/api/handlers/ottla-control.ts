@@ -20,7 +20,7 @@ async function respond(
   context: RequestContext,
   request: ControlRequest,
 ): Promise<ControlResponseBody> {
-  const { metadata, control, olderCallers } = context.broker
+  const { metadata, control } = context.broker
   const { clusterId } = metadata.current
   const asksForCluster = request.request === 'quorumState' && !request.clusterId
   try {
@@ -28,10 +28,12 @@ async function respond(
     if (request.clusterId !== clusterId && !asksForCluster) {
       return failure(ErrorCode.INCONSISTENT_CLUSTER_ID, `this is the cluster ${clusterId}`)
     }
-    const admitted = olderCallers?.admit(request, context.caller)
-    if (admitted !== undefined) await admitted
     for (const receiver of control) {
-      const response = receiver.receive(request, context.caller)
+      const admitted = receiver.admit?.(request, context.caller)
+      if (admitted !== undefined) await admitted
+    }
+    for (const receiver of control) {
+      const response = receiver.receive?.(request, context.caller)
       if (response !== undefined) return await response
     }
   } catch (error) {
