@@ -38,8 +38,8 @@ async function run(options: readonly string[], script: string, folder: string) {
 
 const [guideLine = ''] = blocksOf('docs/guides/testcontainers.md', 'sh')
 const guideOptions = /^ottla run (.*?) -- /.exec(guideLine)![1]!.split(' ')
-const COUNT_BROKERS = `"$0" -e 'fetch(process.env.OTTLA_ADMIN_URL + "/v1/test/brokers")
-  .then((it) => it.json()).then((it) => console.log("brokers left: " + it.length))'`
+const COUNT_BROKERS = `"$0" -e 'http.get(process.env.OTTLA_ADMIN_URL + "/v1/test/brokers", async (it) =>
+  console.log("brokers left: " + JSON.parse(await it.toArray()).length))'`
 
 for (const { name, write, all, first, summary, twins, singletons } of projects()) {
   const folder = mkdtempSync(join(root, 'project-'))
@@ -54,6 +54,11 @@ for (const { name, write, all, first, summary, twins, singletons } of projects()
     match(output, new RegExp(`^brokers left: ${singletons}$`, 'm'), output)
     notEqual(code, 0)
     deepEqual(engine.refused, [])
+  })
+
+  await check('security', `${name}: the recipe takes its login from the URL`, async () => {
+    const { output } = await run([...guideOptions, '--user', 'ann:secret'], all, folder)
+    match(output, summary, output)
   })
 
   await check('admin', `${name}: with only KAFKA_BROKERS, it asks for its container`, async () => {

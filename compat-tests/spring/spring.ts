@@ -111,6 +111,11 @@ await check(
   },
 )
 
+await check('security', 'the module takes its login from the URL of the admin port', async () => {
+  const run = 'ottla run --user ann:secret --tls --admin-port 0'
+  match(await ends(0, `${run} -- ${only('PlainClassTest')}`, plain), /Failures: 0, Errors: 0/)
+})
+
 await check('admin', 'a plain dependency says once that a test runs on Kafka', async () => {
   const printed = await ends(0, only('BillingTest'), plain)
   match(printed, passed(1))

@@ -9,8 +9,9 @@ import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
 import java.net.Proxy;
 import java.net.URI;
+import java.util.Base64;
 
-/** The client of Ottla's admin port, whose address is in OTTLA_ADMIN_URL. */
+/** The client of Ottla's admin port, whose address and login are in OTTLA_ADMIN_URL. */
 final class AdminPort {
   private static final int CONNECT_MS = 10_000;
 
@@ -25,11 +26,15 @@ final class AdminPort {
           + " running: ottla serve --memory --port 0 --admin-port 9644\nThen give the run"
           + " configuration the variable OTTLA_ADMIN_URL=http://127.0.0.1:9644");
     }
+    URI address = URI.create(url + "/v1/test" + path);
     try {
-      URI address = URI.create(url + "/v1/test" + path);
       HttpURLConnection http = (HttpURLConnection) address.toURL().openConnection(Proxy.NO_PROXY);
       http.setRequestMethod(method);
       http.setConnectTimeout(CONNECT_MS);
+      if (address.getUserInfo() != null) {
+        String login = Base64.getEncoder().encodeToString(address.getUserInfo().getBytes(UTF_8));
+        http.setRequestProperty("Authorization", "Basic " + login);
+      }
       // Java would otherwise reuse a connection that the port may have closed in the meantime.
       http.setRequestProperty("Connection", "close");
       if (method.equals("POST") || !json.isEmpty()) send(http, json.getBytes(UTF_8));
@@ -40,7 +45,8 @@ final class AdminPort {
         throw new IllegalStateException(Json.field(body, "error").orElse(status + " " + body));
       }
     } catch (IOException error) {
-      throw new UncheckedIOException("Ottla's admin port at " + url + " does not answer", error);
+      String place = url.replaceFirst("//.*@", "//");
+      throw new UncheckedIOException("Ottla's admin port at " + place + " does not answer", error);
     }
   }
 
