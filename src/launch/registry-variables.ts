@@ -1,7 +1,8 @@
 // Translates the environment variables of Confluent's Schema Registry image into Ottla's settings.
+import { isLoopback } from '../base/loopback.ts'
 import { nearestWord } from '../base/nearest.ts'
 import { version } from '../base/version.ts'
-import { clientSettings } from '../client/client-settings.ts'
+import { clientSettings, logsIn } from '../client/client-settings.ts'
 import { clientProperties } from '../config/client-properties.ts'
 import { ConfigError, type Setting } from '../config/config-error.ts'
 import { fileText } from '../config/file-text.ts'
@@ -23,6 +24,8 @@ import type { Standalone } from './standalone.ts'
 
 const PREFIX = 'SCHEMA_REGISTRY_'
 const STORE = 'kafkastore.'
+const METHOD = 'authentication.method'
+const METHOD_VARIABLE = `${PREFIX}AUTHENTICATION_METHOD`
 /** Maps Confluent's keys to Ottla's. If two map to the same key, the later one takes precedence. */
 const KEYS: readonly (readonly [string, BrokerKey])[] = [
   ['avro.compatibility.level', 'ottla.schema.registry.compatibility.level'],
@@ -45,7 +48,7 @@ const MOOT =
   /^((.+\.)?opts|(jmx|log4j|tools\.log4j|cub|kafkagroup|inter\.instance|schema\.registry\.inter\.instance|schema\.cache)\..+|debug|host\.(name|port)|(schema\.registry\.|kafkastore\.)?group\.id|kafkastore\.(connection\.url|init\.timeout\.ms)|(kafkastore\.)?ssl\.(key|trust)store\.type|access\.control\.allow\.(methods|headers))$/
 /** The keys whose misspelling would leave the registry, or its connection, unprotected. */
 const GUARDS = [
-  ...['authentication.method', 'authentication.roles', 'authentication.realm'],
+  ...[METHOD, 'authentication.roles', 'authentication.realm'],
   ...['ssl.client.auth', 'ssl.client.authentication', `${STORE}security.protocol`],
 ]
 /** Kubernetes sets these for a service that is called schema-registry. */
@@ -75,7 +78,7 @@ export async function registryOfVariables(
       source,
     )
   }
-  const { isLoopback, port, name, hasTls, others } = listenerOf(given)
+  const { isLocal, port, name, hasTls, others } = listenerOf(given)
   const settings = [
     ...KEYS.flatMap(([theirs, key]) => renamed(given.take(theirs), key)),
     ...(hasTls ? tlsSettings(given, name) : []),
@@ -97,9 +100,17 @@ export async function registryOfVariables(
     timeoutMs: Math.max(timeoutMs, CLIENT_TIMEOUT_MS),
     jaasFile,
   })
+  const host = isLocal ? '127.0.0.1' : anyHost
+  const asksCertificates = settings.some(
+    (it) => it.key === 'ssl.client.auth' && it.value === 'required',
+  )
+  if (logsIn(client) && !isLoopback(host) && !asksCertificates && !given.has(METHOD)) {
+    const reason = `is not set, so anybody could change schemas with the registry's login to the cluster. Set ${METHOD_VARIABLE}=BASIC, or =NONE if only those you trust can reach it`
+    throw new ConfigError(METHOD, '', reason, sourceOf(METHOD_VARIABLE))
+  }
   const { withoutEffect, moot } = given.unused()
   return {
-    options: { host: isLoopback ? '127.0.0.1' : anyHost, port, hasTls, users, client, settings },
+    options: { host, port, hasTls, users, client, settings },
     unused: { withoutEffect: [...withoutEffect, ...others], moot },
   }
 }
@@ -186,7 +197,7 @@ function listenerOf(given: GivenKeys) {
   }
   const protocols = splitList(given.take('listener.protocol.map')?.value.toLowerCase() ?? '')
   return {
-    isLoopback: host === 'localhost' || host === '127.0.0.1',
+    isLocal: host === 'localhost' || host === '127.0.0.1',
     port: Number(port),
     name: name.toLowerCase(),
     hasTls: name.toLowerCase() === 'https' || protocols.includes(`${name.toLowerCase()}:https`),

@@ -61,10 +61,7 @@ async function startPlanned(
   plan.notes.forEach(note)
   const firstClient = new FirstClient()
   const firstClientOfAdded = new FirstClient()
-  let fail = () => {}
-  const failed = new Promise<void>((resolve) => {
-    fail = resolve
-  })
+  const { promise: failed, resolve: fail } = Promise.withResolvers<void>()
   const prepare = (each: Planned) => {
     // Clients can change the log level of each node.
     const logs = new Map([[each.plan.nodes[0]!.id, log]])

@@ -8,10 +8,10 @@ import { startBroker } from '../../../src/embed/index.ts'
 import { registryOfVariables, startStandalone } from '../../../src/launch/service-host.ts'
 import { selfSigned } from '../../../src/security/self-signed.ts'
 
-function ofVariables(variables: Record<string, string>) {
+function ofVariables(variables: Record<string, string>, anyHost = '127.0.0.1') {
   const all = { KAFKASTORE_BOOTSTRAP_SERVERS: 'PLAINTEXT://127.0.0.1:1', ...variables }
   const named = Object.entries(all).map(([name, value]) => [`SCHEMA_REGISTRY_${name}`, value])
-  return registryOfVariables(Object.fromEntries(named), '127.0.0.1')
+  return registryOfVariables(Object.fromEntries(named), anyHost)
 }
 
 async function started(variables: Record<string, string>) {
@@ -119,6 +119,19 @@ describe("the variables of Confluent's registry", () => {
     ['KAFKASTORE_SSL_PROVIDER', 'BCJSSE', 'Remove it'],
   ])('stop the start at %s=%s', async (name, value, way) => {
     await expect(ofVariables({ [name]: value })).rejects.toThrow(new RegExp(`${name}: .*${way}`))
+  })
+
+  it('lend the login for the cluster to other machines only if they say so', async () => {
+    const login = {
+      KAFKASTORE_SECURITY_PROTOCOL: 'SASL_PLAINTEXT',
+      KAFKASTORE_SASL_MECHANISM: 'PLAIN',
+      KAFKASTORE_SASL_JAAS_CONFIG: 'PlainLoginModule required username="a" password="b";',
+    }
+    await expect(ofVariables(login, '0.0.0.0')).rejects.toThrow('METHOD=BASIC, or =NONE')
+    for (const variables of [{}, { ...login, AUTHENTICATION_METHOD: 'NONE' }]) {
+      expect((await ofVariables(variables, '0.0.0.0')).options.host).toBe('0.0.0.0')
+    }
+    expect((await ofVariables(login)).options.host).toBe('127.0.0.1')
   })
 
   it('may name the extensions that guard nothing', async () => {
