@@ -239,6 +239,7 @@ export const historyChecks: Checks = {
   ) {
     await stoppedAfter(pipeline, `${PEOPLE}; create table u (id int primary key)`, {
       'table.exclude.list': 'public.away',
+      'ottla.unmatched.patterns': 'public.away',
     })
     await pipeline.sql(`drop table t; create table t (other int primary key);
       alter table u rename to away; insert into away values (1); alter table away rename to u;
