@@ -131,7 +131,7 @@ await check('security', 'a consumer and a mirror outlive their tokens, and an ou
   const own = mkdtempSync(join(tmpdir(), 'ottla-oauth-copy-'))
   const copy = await serve(portOfCopy, own, ['--memory', '--port', `${portOfCopy}`])
   const there = `-b ${copy.server.address}`
-  await type(`ottla mirror create old orders --source-config admin.properties ${there}`)
+  await type(`ottla mirror create old orders --no-acls --source-config admin.properties ${there}`)
   const line = 'ottla consume orders -g shop --from-beginning --command-config shop.properties'
   const consumer = new Command('sh', shell(line), { folder, isGroup: true })
   let count = 0
