@@ -12,11 +12,11 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # Some tests take their files from the commits of releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: npm ci
@@ -41,7 +41,7 @@ jobs:
       # npm trusts this workflow in place of a token, and signs the provenance with it.
       id-token: write
     steps:
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY"
@@ -58,7 +58,7 @@ jobs:
     env:
       IMAGE: ${{ vars.IMAGE }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: docker build --tag "$IMAGE:${GITHUB_REF_NAME#v}" .
       - run: docker build --tag "$IMAGE:${GITHUB_REF_NAME#v}-sql" --target sql .
       - run: docker login "${IMAGE%%/*}" --username "$IMAGE_USER" --password-stdin <<<"$IMAGE_PASSWORD"

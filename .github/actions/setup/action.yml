@@ -20,7 +20,7 @@ runs:
     # The tag of a release has the built package, and skips the next three steps.
     - id: cache
       if: steps.package.outputs.key != ''
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v6
       with:
         path: ${{ steps.package.outputs.folder }}
         key: ${{ steps.package.outputs.key }}
@@ -31,7 +31,7 @@ runs:
       run: node "$GITHUB_ACTION_PATH/package.mjs" build "$BUILT_PACKAGE"
     # Saved at once, so that a job whose tests fail leaves the build too.
     - if: steps.package.outputs.key != '' && steps.cache.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v6
       with:
         path: ${{ steps.package.outputs.folder }}
         key: ${{ steps.package.outputs.key }}

@@ -6,12 +6,12 @@ jobs:
       matrix:
         nodes: [1, 3]
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v7
         with: { python-version: '3.15' }
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-java@v6
         with: { distribution: temurin, java-version: 25 }
       - run: npm install --global ./ottla-0.9.0.tgz
       - run: npm install && pip install -r requirements.txt

@@ -12,12 +12,12 @@ jobs:
     env:
       KAFKA_BROKERS: localhost:9092
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v7
         with: { python-version: '3.15' }
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-java@v6
         with: { distribution: temurin, java-version: 25 }
       - run: npm install && pip install -r requirements.txt
       - run: npm test
