@@ -7,7 +7,6 @@ import { exportJWK, importSPKI } from 'jose'
 import { onTestFinished } from 'vitest'
 
 export const LIFETIME_MS = 100_000
-/** The keys are made as text, since Node 20 can hang when it exports one that it has just made. */
 export const { publicKey, privateKey } = generateKeyPairSync('rsa', {
   modulusLength: 2048,
   publicKeyEncoding: { type: 'spki', format: 'pem' },

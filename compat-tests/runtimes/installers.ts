@@ -135,7 +135,7 @@ export class Project {
   /** Returns all that a program has printed. Throws unless it ends by itself with the code 0. */
   async run(words: Words, variables?: Readonly<Record<string, string>>): Promise<string> {
     const finished = await this.start(words, variables).finish(15 * 60_000)
-    if (finished.code === 0) return outputOf(finished)
+    if (finished.code === 0 && !/Warning: FFI/.test(outputOf(finished))) return outputOf(finished)
     throw new Error(`${words.join(' ')} ended with ${finished.code}: ${outputOf(finished)}`)
   }
 }

@@ -45,8 +45,8 @@ function prepare(root, variables) {
   }
   const isGlobal = npm_config_global === 'true' || npm_config_location === 'global'
   if (isGlobal && !existsSync(join(root, 'node_modules/esbuild'))) {
-    // For a git URL, npm 10 and 11 install their temporary clone globally, and not its dependencies.
-    // Without --install-links they leave a link to that clone, which they then delete.
+    // For a git URL, npm 11 installs its temporary clone globally, and not its dependencies.
+    // Without --install-links it leaves a link to that clone, which it then deletes.
     if (npm_config_install_links !== 'true') return NEEDS_INSTALL_LINKS
     npm('ci --ignore-scripts --include=dev --include=optional --prefix=.', root)
   }

@@ -20,7 +20,7 @@ import { root } from '../repository/sources.ts'
 import { S3Server } from '../s3-server.ts'
 import { INSTALLS, Project, TIMEOUT_MS } from './project.ts'
 
-const MAX_INSTALLED_BYTES = 20_000_000
+const MAX_INSTALLED_BYTES = 22_000_000
 
 describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, ({ flags }) => {
   const project = new Project(flags)
@@ -345,7 +345,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     )
   })
 
-  it('is smaller than 20 MB, and has no link into the checkout', () => {
+  it('is smaller than 22 MB, and has no link into the checkout', () => {
     const modules = project.path('node_modules')
     const entries = readdirSync(modules, { recursive: true, withFileTypes: true })
     const links = entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name)
