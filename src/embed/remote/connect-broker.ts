@@ -42,7 +42,7 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
     if (newBroker) await admin.removeBroker()
     admin.close()
     throw new Error(
-      `connectBroker: the broker at ${givenUrl} is older than Ottla 0.8.0; upgrade it`,
+      `connectBroker: the broker at ${new URL(givenUrl).origin} is older than Ottla 0.8.0; upgrade it`,
     )
   }
   const worker = await OwnWorker.join(admin)

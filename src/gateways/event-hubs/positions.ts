@@ -1,3 +1,5 @@
+// These functions find where a receiver starts and where a partition ends. The offset of a record
+// is both the offset and the sequence number of its event.
 import { fetchedBatches, recordsOfBatch } from '../../client/fetched-batches.ts'
 import { leaseRoutes, sendToLeader } from '../../client/lease-requests.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../client/offsets.ts'
