@@ -574,7 +574,7 @@ describe('ottla subscription', () => {
     await soon(async () => (await run('list')).stdout).toMatch(/cli +topic-\d+ +active +0 +1 +http/)
     const { stdout } = await run('describe', 'cli')
     expect(stdout).toMatch(/last failure +\S+Z the receiver answered with status 500 \(partition 0/)
-    expect(stdout).toMatch(/retry delays +90s, 2h\n/)
+    expect(stdout).toMatch(/retry delays +1m30s, 2h\n/)
     expect(JSON.parse((await run('pause', 'cli', '-o', 'json')).stdout).state).toBe('paused')
     expect((await run('redrive', 'cli')).stdout).toContain('it is paused, and they wait for resume')
     await run('resume', 'cli')
