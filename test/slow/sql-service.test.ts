@@ -178,12 +178,14 @@ describe('the SQL service of a broker with users', () => {
     expect(await ottla('ann', 'create copy -f -', `${COPY}--`)).toMatch(/a different query copy/)
     expect(await ottla('bob', 'list')).toBe('no queries\n')
     expect(await ottla('bob', 'delete copy')).toBe('ottla: there is no query copy\n')
-    await expect.poll(described).toMatchObject({ state: 'running', lag: 0, counts: { written: 2 } })
+    await expect
+      .poll(() => described())
+      .toMatchObject({ state: 'running', lag: 0, counts: { written: 2 } })
 
     await deleteAcls(admin, [ofAnn('orders', Operation.READ)])
     await broker.produce('orders', orders(3))
     const lastError = { message: 'User:ann may not read the topic orders' }
-    await expect.poll(described).toMatchObject({ state: 'retrying', lastError, pid: null })
+    await expect.poll(() => described()).toMatchObject({ state: 'retrying', lastError, pid: null })
     expect(await copied()).toEqual([1, 2])
     const cluster = { resourceType: ResourceType.CLUSTER, principal: 'User:bob' }
     await createAcls(admin, [{ ...ofAnn('kafka-cluster', Operation.DESCRIBE_CONFIGS), ...cluster }])
@@ -258,17 +260,17 @@ describe('the SQL service of a broker with users', () => {
     )
     const headers = { accept: 'application/x-ndjson' }
     const endless = await as('cat').open('POST', '/sql', { body: ENDLESS, headers })
-    await expect.poll(described).toMatchObject({ state: 'running', owner: 'User:cat' })
+    await expect.poll(() => described()).toMatchObject({ state: 'running', owner: 'User:cat' })
     await alterScramUser(admin, 'cat', { remove: [mechanism] })
     await broker.produce('cats', orders(1))
     expect(await endless.text()).toMatch(/"error".*is deleted/)
     const lastError = { message: 'User:cat is deleted' }
     await expect
-      .poll(described)
+      .poll(() => described())
       .toMatchObject({ state: 'retrying', lastError, counts: { read: 0 } })
     const adopted = await as('admin').call('POST', '/queries/cats/adopt')
     expect(adopted).toMatchObject({ owner: 'User:admin', creator: 'User:admin' })
-    await expect.poll(described).toMatchObject({ state: 'running', counts: { written: 1 } })
+    await expect.poll(() => described()).toMatchObject({ state: 'running', counts: { written: 1 } })
     await as('admin').call('DELETE', '/queries/cats')
   })
 
@@ -290,15 +292,15 @@ describe('the SQL service of a broker with users', () => {
     await as('ann').call('PUT', '/queries/typed', COPY.replaceAll('orders', 'typed'))
     const described = () => as('ann').call('GET', '/queries/typed')
     const lastError = { message: expect.stringContaining('may not read the topic _schemas') }
-    await expect.poll(described).toMatchObject({ lastError, counts: { read: 0 } })
+    await expect.poll(() => described()).toMatchObject({ lastError, counts: { read: 0 } })
     await createAcls(admin, [ofAnn('_schemas', Operation.READ)])
-    await expect.poll(described).toMatchObject({ counts: { written: 1, unreadable: 0 } })
+    await expect.poll(() => described()).toMatchObject({ counts: { written: 1, unreadable: 0 } })
     await deleteTopics(admin, ['typed'])
     await createTopic(admin, { name: 'typed' })
     const message = expect.stringMatching(/created again.*A reset forgets all totals/)
     const choices = [...RESET_CHOICES, expect.stringContaining('ottla query replace typed')]
     const notices = [{ remedy: [], choices }]
-    await expect.poll(described).toMatchObject({ lastError: { message }, notices })
+    await expect.poll(() => described()).toMatchObject({ lastError: { message }, notices })
     await as('ann').call('DELETE', '/queries/typed')
   })
 
@@ -332,15 +334,15 @@ it('the warning of a query outlasts its process, until a user restarts the query
   await broker.produce('orders', [{ value: '{"other":1}' }])
   await call('PUT', '/queries/copy', COPY)
   const warned = { counts: { written: 1 }, warning: expect.stringContaining('no record has') }
-  await expect.poll(described).toMatchObject(warned)
+  await expect.poll(() => described()).toMatchObject(warned)
   const { pid, warning } = await described()
   await broker.waitForRecords('copies', { isolationLevel: 'read_committed' })
   process.kill(pid, 'SIGKILL')
   await expect
-    .poll(described)
+    .poll(() => described())
     .toMatchObject({ warning: `Before the query started again: ${warning}` })
   for (const action of ['stop', 'start']) await call('POST', `/queries/copy/${action}`)
-  await expect.poll(described).toMatchObject({ state: 'running', warning: null })
+  await expect.poll(() => described()).toMatchObject({ state: 'running', warning: null })
 })
 
 it('a standby takes over from a node that is killed', async () => {
@@ -351,7 +353,7 @@ it('a standby takes over from a node that is killed', async () => {
   await cluster.produce('orders', orders(1, 2))
   await first?.call('PUT', '/queries/copy', COPY)
   const described = (visitor = second) => visitor?.call('GET', '/queries/copy')
-  await expect.poll(described).toMatchObject({ state: 'running', counts: { written: 2 } })
+  await expect.poll(() => described()).toMatchObject({ state: 'running', counts: { written: 2 } })
   const { node: id, pid } = await described()
   const owner = cluster.nodes.find((node) => node.id === id)
   const other = visitorOf(cluster.nodes.find((node) => node !== owner)?.sqlUrl)

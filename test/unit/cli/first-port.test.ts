@@ -42,7 +42,13 @@ it.each([
 it('opens the port before the program is loaded', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-first-port-'))
   try {
-    for (const name of ['main.js', 'first-port.js', 'errors.js', 'package.json']) {
+    for (const name of [
+      'main.js',
+      'node-version.js',
+      'first-port.js',
+      'errors.js',
+      'package.json',
+    ]) {
       copyFileSync(
         fileURLToPath(new URL(`../../../dist/${name}`, import.meta.url)),
         join(folder, name),

@@ -153,7 +153,7 @@ describe('a second start', () => {
   it('keeps the log of a failure, and only the ten newest logs', async () => {
     const { path, ottla, status, read } = user({ 'app.js': 'throw new Error("the cause")' })
     await ottla('run --detach -- node ../app.js')
-    await expect.poll(status).toMatchObject([{ state: 'failed', reasons: ['exit code 1'] }])
+    await expect.poll(() => status()).toMatchObject([{ state: 'failed', reasons: ['exit code 1'] }])
     for (let at = 1; at <= 10; at++) fs.writeFileSync(path(`shop/.ottla/old-${at}.log`), '')
     expect((await ottla(`${SERVE} --memory`)).stderr).toContain(path('shop/.ottla/old-11.log'))
     expect(read('shop/.ottla/old-11.log')).toContain('the cause')

@@ -91,7 +91,7 @@ describe.each([startBroker, startCluster])('when reset of %o resolves', (start) 
 })
 
 describe('records of clients that arrive expired', () => {
-  const WHY = /clock is 8d ahead of the clients', and retention.ms is 7d.*clock\.reset\(\)/
+  const WHY = /clock is 8d(10m)? ahead of the clients', and retention.ms is 7d.*clock\.reset\(\)/
 
   it('are explained once in the log, and in the error of a wait', async () => {
     const warn = vi.fn()

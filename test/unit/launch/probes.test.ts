@@ -70,7 +70,7 @@ describe('a node with OAuth', () => {
     expect([await probe(), await probe('/readyz')]).toEqual([lacking, lacking])
     expect(await probe('/livez')).toBe(OK)
     provider.answer = undefined
-    await expect.poll(probe).toBe(OK)
+    await expect.poll(() => probe()).toBe(OK)
     await logIn()
   })
 
@@ -133,7 +133,7 @@ describe('a node of a cluster', () => {
     async (roles) => {
       const { nodes } = await cluster(roles)
       for (const { serve } of nodes) serve()
-      for (const { probe } of nodes) await expect.poll(probe).toBe(OK)
+      for (const { probe } of nodes) await expect.poll(() => probe()).toBe(OK)
     },
   )
 
@@ -148,11 +148,11 @@ describe('a node of a cluster', () => {
     const { serve, probe } = nodes[0]!
     serve()
     const lacking = `^not ready: node 1 has not reached it: .*${reason}.*\\n$`
-    await expect.poll(probe).toMatch(new RegExp(lacking))
-    await expect.poll(probe).toContain(`${HOST}:${ports[0]![name]}`)
+    await expect.poll(() => probe()).toMatch(new RegExp(lacking))
+    await expect.poll(() => probe()).toContain(`${HOST}:${ports[0]![name]}`)
     await expect.poll(() => probe('/readyz')).toBe(OK)
     stale[1]!.clear()
-    await expect.poll(probe).toBe(OK)
+    await expect.poll(() => probe()).toBe(OK)
   })
 
   it('that is only a controller waits for brokers and controllers', async () => {
@@ -182,8 +182,8 @@ describe('a node of a cluster', () => {
     await nodes[1]!.broker.stop()
     const { serve, probe, clock } = await start(1, { 'inter.broker.listener.name': 'B' })
     serve()
-    await expect.poll(probe).toContain('more to expire')
+    await expect.poll(() => probe()).toContain('more to expire')
     await clock.advance(30_000)
-    await expect.poll(probe).toBe(OK)
+    await expect.poll(() => probe()).toBe(OK)
   })
 })
