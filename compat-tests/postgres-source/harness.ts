@@ -14,6 +14,8 @@ import type {
   SourceTopics,
 } from '../../src/services/connect/plugins/task.ts'
 import { startPostgresSource } from '../../src/services/connect/postgres/source/task.ts'
+import { taskSettingsOf } from '../../src/services/connect/runtime/prepare.ts'
+import { hiddenColumnsOf } from '../../src/services/connect/runtime/worker/hidden-columns.ts'
 import { validate } from '../../src/services/connect/validation/validate.ts'
 import { type Notice, noticesIn } from '../../src/services/notices/notice.ts'
 import { WITHOUT_TRANSFORMS } from '../../test/unit/services/connect/postgres/stale-rows.ts'
@@ -104,6 +106,7 @@ export class Pipeline {
       name: settings.name,
       clusterId: 'cluster',
       config: settings.connector.config,
+      hiddenColumns: hiddenColumnsOf(taskSettingsOf(settings)),
       clock: new NodeClock(),
       logger: { ...quietLogger, warn: (_: object, message: string) => this.logged.push(message) },
       signal,

@@ -58,6 +58,13 @@ export const optionChecks: Checks = {
     ] as const) {
       await fails(pipeline.start({ [key]: pattern }), new RegExp(`hides nothing.*${advice}`))
     }
+    const masking = {
+      transforms: 'unwrap,mask',
+      'transforms.unwrap.type': 'io.debezium.transforms.ExtractNewRecordState',
+      'transforms.mask.type': 'org.apache.kafka.connect.transforms.MaskField$Value',
+      'transforms.mask.fields': 'email,credit_card_number',
+    }
+    await fails(pipeline.start(masking), /credit_card_number in a transform hides nothing/)
     deepEqual(pipeline.events, [])
     const later = { 'column.exclude.list': 'public.t.email,public.t.phone' }
     await fails(pipeline.start(later), /set ottla.unmatched.patterns=public.t.phone$/)

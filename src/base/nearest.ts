@@ -11,10 +11,14 @@ export function didYouMean(word: string, known: Iterable<string>, otherwise = ''
   return nearest === undefined ? otherwise : `${DID_YOU_MEAN} ${nearest}?`
 }
 
-/** Returns the most similar word, or undefined if none is close. */
-export function nearestWord(word: string, known: Iterable<string>): string | undefined {
+/** Returns the most similar word, or undefined if each differs in more than `maxLetters`. */
+export function nearestWord(
+  word: string,
+  known: Iterable<string>,
+  maxLetters = Math.max(Math.min(2, Math.ceil(word.length / 3)), Math.floor(word.length / 5)),
+): string | undefined {
   let nearest: string | undefined
-  let distance = Math.max(Math.min(2, Math.ceil(word.length / 3)), Math.floor(word.length / 5)) + 1
+  let distance = maxLetters + 1
   let steps = 0
   for (const each of known) {
     if (Math.abs(each.length - word.length) >= distance) continue

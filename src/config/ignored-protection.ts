@@ -11,6 +11,8 @@ const OF_LISTENER = 'listener.name.'
 const OF_MECHANISM = /\.(plain|scram-sha-\d+|oauthbearer|gssapi)\.$/
 /** No key has more words, so more of a name cannot be a key. */
 const MAX_WORDS = 8
+/** With more, a key of a plugin such as `sasl.oauthbearer.expected.scope` would pass for one. */
+const MAX_TYPOS = 2
 const ROWS: ReadonlyMap<string, Protection> = new Map([
   ...PROTECTIVE_KEYS,
   ...[...brokerKeyRows.keys()]
@@ -50,7 +52,7 @@ export function whyIgnored(written: string, value: string, isStray = false): str
     const ofListener = prefix.replace(OF_MECHANISM, '.')
     return ignored('cannot be set for one mechanism', `Write ${ofListener}${key}`)
   }
-  if (prefix + key !== written) return ignored('is no key', `Write ${prefix}${key}`)
+  if (prefix + key !== written) return ignored('is no key', `Write ${prefix}${key}, or remove it`)
   if (!isStray) return undefined
   return ignored('names no listener', `Write ${OF_LISTENER}NAME.${key}, with NAME in lower case`)
 }
@@ -78,7 +80,7 @@ function namesIn(written: string): string[] {
 function resembledBy(name: string): string | undefined {
   const keys = [...ROWS.keys()]
   return (
-    nearestWord(name, keys) ??
+    nearestWord(name, keys, MAX_TYPOS) ??
     keys.find((key) => key === `${name}.name` || (key.includes('.') && name.startsWith(key)))
   )
 }

@@ -1,4 +1,5 @@
 import { hostPort, isAllInterfaces } from '../base/host-port.ts'
+import { didYouMean } from '../base/nearest.ts'
 import { type BrokerConfig, ConfigSource, keyOfListenerKey } from './broker-config.ts'
 import { ConfigError } from './config-error.ts'
 import { EVENT_HUBS, eventHubsLender } from './event-hubs.ts'
@@ -357,7 +358,8 @@ function securityProtocols(config: BrokerConfig): (name: string) => SecurityProt
     const given = protocols.get(name) ?? (/SSL|SASL/.test(name) ? name : 'PLAINTEXT')
     const protocol = SECURITY_PROTOCOLS.find((each) => each === given.toUpperCase())
     if (protocol !== undefined) return protocol
-    const reason = `has no valid security protocol for listener ${name}`
-    throw new ConfigError(key, config.get(key), reason, config.sourceOf(key))
+    const reason = `has no valid security protocol for listener ${name}${didYouMean(given, SECURITY_PROTOCOLS)}`
+    const source = config.sourceOf(protocols.has(name) ? key : 'listeners')
+    throw new ConfigError(key, config.isSet(key) ? config.get(key) : '', reason, source)
   }
 }

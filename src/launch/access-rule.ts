@@ -3,6 +3,7 @@
 // a login, a port is open only if the configuration says so.
 import { isLoopback } from '../base/loopback.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { NODE_USER } from '../config/cluster-nodes.ts'
 import { ConfigError } from '../config/config-error.ts'
 import type { BrokerKey } from '../config/keys.ts'
 import {
@@ -13,6 +14,7 @@ import {
   withoutTls,
 } from '../config/listeners.ts'
 import { hasRole, servedListeners } from '../config/node-roles.ts'
+import { usersOf } from '../config/users.ts'
 import type { Logger } from '../env/env.ts'
 import { principalsIn } from '../security/acls/confinement.ts'
 import { ANONYMOUS, printPrincipal } from '../security/principal.ts'
@@ -58,13 +60,22 @@ export function listenerOf(config: BrokerConfig, port: PortName): ListenerConfig
   const name = config.get(key)
   const isForSerializersOrTests = port === 'registry' || port === 'admin'
   if (!name) {
-    const usual = port === 'metrics' ? undefined : listenerForUsers(config)
-    return usual && isForSerializersOrTests && skipsTls(config, usual) ? withoutTls(usual) : usual
+    if (isForSerializersOrTests) return ofRegistryAndAdmin(config)
+    return port === 'metrics' ? undefined : listenerForUsers(config)
   }
-  const named = servedListeners(config).ofClients.find((each) => each.name === name.toUpperCase())
+  const { ofClients } = servedListeners(config)
+  const named = ofClients.find((each) => each.name === name.toUpperCase())
   if (named !== undefined) return named
   if (isForSerializersOrTests && name.toLowerCase() === NO_LISTENER) return undefined
-  throw new ConfigError(key, name, 'is not a listener for clients', config.sourceOf(key))
+  const names = ofClients.map((each) => each.name).join(', ')
+  return refuse(config, key, `is not a listener for clients; this node has ${names}`)
+}
+
+/** Without a login for clients, they stay with the first listener, which may be on loopback. */
+function ofRegistryAndAdmin(config: BrokerConfig): ListenerConfig | undefined {
+  const usual = listenerForUsers(config)
+  const listener = usual && hasLogin(config, usual) ? usual : servedListeners(config).ofClients[0]
+  return listener && skipsTls(config, listener) ? withoutTls(listener) : listener
 }
 
 function listenerKeyOf(port: PortName) {
@@ -105,7 +116,7 @@ export function checkPort(config: BrokerConfig, port: RuledPort): OpenPort[] {
   if (isLoopback(listener?.host ?? firstHost(config))) return []
   const key = listenerKeyOf(port)
   const secured = servedListeners(config).ofClients.find(
-    (each) => each.lender === undefined && hasLogin(config, each) && !isLoopback(each.host),
+    (each) => each.lender === undefined && hasLogin(config, each) && !isOfLocalNodes(config, each),
   )
   if (listener !== undefined && secured !== undefined && !config.get(key)) {
     const reason = `is not set, so the ${port} port would ask for no login, although the listener ${secured.name} does. Set ${key}=${secured.name}, or ${key}=${listener.name} to leave it open`
@@ -216,9 +227,15 @@ export function listenerForUsers(config: BrokerConfig): ListenerConfig | undefin
   return listeners.find(({ internal }) => !internal) ?? listeners[0]
 }
 
-/** Reports whether the listener has a login or ACLs. */
+/** Reports whether only the nodes of a local cluster log in there, which no user has asked for. */
+function isOfLocalNodes(config: BrokerConfig, { name }: ListenerConfig): boolean {
+  return usersOf(config.getFor(name, 'ottla.sasl.users')).has(NODE_USER)
+}
+
+/** Reports whether the listener's login or ACLs keep out a caller who has no login. */
 export function isGuarded(config: BrokerConfig, listener: ListenerConfig): boolean {
-  return hasAcls(config) || hasLogin(config, listener)
+  const allowsAnybody = isAnonymousSuperUser(config) || config.get('allow.everyone.if.no.acl.found')
+  return hasLogin(config, listener) || (hasAcls(config) && !allowsAnybody)
 }
 
 function isAnonymousSuperUser(config: BrokerConfig): boolean {

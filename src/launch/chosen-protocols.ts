@@ -12,6 +12,7 @@ import {
 import { servedListeners } from '../config/node-roles.ts'
 
 const PROTOCOLS = 'listener.security.protocol.map'
+const CLIENT_AUTH = 'ssl.client.auth'
 const USERS = 'ottla.sasl.users'
 
 /** Throws `ConfigError` if only a default leaves a listener of a secured node open. */
@@ -21,6 +22,10 @@ export function requireChosenProtocols(config: BrokerConfig): void {
   const unnamed = served.filter(({ name }) => !hasChosenProtocol(config, name))
   const protocol = securedProtocol(config) ?? protocolOfKeys(config, unnamed)
   if (unnamed[0] !== undefined && protocol !== undefined) refuseUnnamed(config, unnamed, protocol)
+  if (protocol === undefined && config.get(CLIENT_AUTH) === 'required' && ofClients[0]) {
+    const reason = `has no effect, since no listener has TLS. Add ${ofClients[0].name}:SSL to ${PROTOCOLS}, or remove it`
+    throw new ConfigError(CLIENT_AUTH, 'required', reason, config.sourceOf(CLIENT_AUTH))
+  }
   const hasSasl = listenersOf(config).some(({ securityProtocol }) => usesSasl(securityProtocol))
   if (config.get(USERS) && ofClients[0] !== undefined && !hasSasl) {
     const { name, securityProtocol } = ofClients[0]

@@ -1,15 +1,13 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { usesSasl, usesTls } from '../config/listeners.ts'
 import { type UserPassword, usersOf } from '../config/users.ts'
-import { readConfigFile } from '../env/node/disk/config-file.ts'
-import { jaasPasswords } from '../security/sasl/configured-jaas.ts'
 import { listenerOf } from './access-rule.ts'
+import { runLoginOf } from './run-login.ts'
 import type { ServiceUrls } from './table.ts'
 import {
   addressVariables,
   type ClientFacts,
   connectionString,
-  mightiestOf,
   REGISTRY_GUARDS,
 } from './variables.ts'
 
@@ -37,15 +35,9 @@ export function clientFacts(config: BrokerConfig): ClientFacts {
 function registryUserOf(config: BrokerConfig): UserPassword | undefined {
   if (config.get('ottla.schema.registry.port') === null) return undefined
   if (REGISTRY_GUARDS.some((key) => config.get(key))) return undefined
-  const listener = listenerOf(config, 'registry')
-  if (listener === undefined || !usesSasl(listener.securityProtocol)) return undefined
-  const { name } = listener
-  const hasPlain = config.getFor(name, 'sasl.enabled.mechanisms').includes('PLAIN')
-  const users = [
-    ...usersOf(config.getFor(name, 'ottla.sasl.users')),
-    ...(hasPlain ? jaasPasswords({ config, listener: name, readFile: readConfigFile }) : []),
-  ].map(([username, password]) => ({ username, password }))
-  return mightiestOf(users, config.get('super.users'))
+  // A client with a certificate needs no password.
+  const hasCertificates = listenerOf(config, 'registry')?.securityProtocol === 'SSL'
+  return hasCertificates ? undefined : runLoginOf(config, 'registry')
 }
 
 /** Returns the variables with addresses, for a log: without any user's password. */

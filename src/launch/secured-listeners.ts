@@ -13,7 +13,14 @@ import {
 } from '../config/listeners.ts'
 import { isAlone } from '../config/node-roles.ts'
 import { userSettings, usersOf } from '../config/users.ts'
-import { type ClusterSpec, type InitAccess, isSingle, StartRefused } from './cluster-spec.ts'
+import {
+  type ClusterSpec,
+  ENTRIES,
+  type InitAccess,
+  isSingle,
+  StartRefused,
+} from './cluster-spec.ts'
+import { runLoginSettings } from './run-login.ts'
 
 const AUTHORIZER = 'authorizer.class.name'
 const PROTOCOLS = 'listener.security.protocol.map'
@@ -48,6 +55,7 @@ export function securedBy(spec: ClusterSpec): Step[] {
   }
   if (init?.hasAcls) steps.push(withAuthorizer)
   if (!isSingle(spec)) steps.push(withNodesAsSuperUsers)
+  if (entry.isLibrary || entry === ENTRIES.run) steps.push((it) => runLoginSettings(it, entry.name))
   return steps
 }
 

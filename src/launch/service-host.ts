@@ -27,6 +27,7 @@ import type { LocalBroker } from './local-broker.ts'
 import { nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
 import type { registryOfVariables as RegistryOfVariables } from './registry-variables.ts'
+import { withRunLogin } from './run-login.ts'
 import { addAuditing } from './service-audit.ts'
 import type { Standalone } from './standalone.ts'
 import { SERVICES, type Service, type ServiceRow, type ServiceUrls, serviceNamed } from './table.ts'
@@ -92,7 +93,9 @@ export async function startBesideBroker(
     const clients = await nodeClientOptions(node, service)
     const lent = new BrokerSecurity(broker, config, clock, { isForMqtt: service.name === 'mqtt' })
     const listener = listenerOf(config, service.name)
-    const ports = { env: { ...env, readiness: whyNotReady }, security: lent.of(listener) }
+    const security =
+      service === registry ? withRunLogin(lent.of(listener), config) : lent.of(listener)
+    const ports = { env: { ...env, readiness: whyNotReady }, security }
     const context = {
       config,
       listener,

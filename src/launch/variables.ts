@@ -1,6 +1,5 @@
 import { EMULATOR_LOGIN } from '../config/event-hubs.ts'
 import type { UserPassword } from '../config/users.ts'
-import { principalsIn } from '../security/acls/confinement.ts'
 import { type ServiceUrls, urlsBy } from './table.ts'
 
 type Variables = Readonly<Record<string, string | undefined>>
@@ -9,7 +8,7 @@ type Variables = Readonly<Record<string, string | undefined>>
 export interface ClientFacts {
   /** The login to use, or undefined if the gateways have no users. */
   readonly user?: UserPassword | undefined
-  /** The login for the URL of the Schema Registry, if it asks for a password that is known. */
+  /** The login for the URL of the Schema Registry, if it needs one. */
   readonly registryUser?: UserPassword | undefined
   /** Whether the Event Hubs gateway has TLS. */
   readonly hasTls?: boolean | undefined
@@ -93,15 +92,6 @@ export function withLogin(url: string, user: UserPassword | undefined): string {
   if (user === undefined) return url
   const login = [user.username, user.password].map(encodeURIComponent).join(':')
   return url.replace('://', `://${login}@`)
-}
-
-/** Returns the first super user, whom no ACL keeps out, or else the first user. */
-export function mightiestOf(
-  users: readonly UserPassword[],
-  superUsers: string,
-): UserPassword | undefined {
-  const principals = new Set(principalsIn(superUsers))
-  return users.find(({ username }) => principals.has(`User:${username}`)) ?? users[0]
 }
 
 /** Returns the `host:port` of a URL. */

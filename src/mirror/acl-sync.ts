@@ -63,6 +63,11 @@ export async function sourceAcls(
   )
 }
 
+/** Rejects if the source has an authorizer, and this cluster has none. */
+export async function requireGuardedCopies(cluster: Cluster, source: KafkaClient): Promise<void> {
+  if (!cluster.host.config.get('authorizer.class.name')) await sourceAcls(cluster, source)
+}
+
 export interface SyncedAcls {
   readonly aclCount: number
   /** Notes on the ACLs of the source that are left out. */

@@ -8,6 +8,7 @@ import type { KafkaClient, Node } from '../client/kafka-client.ts'
 import { OffsetTime, offsetsAt } from '../client/offsets.ts'
 import { partitionKey } from '../client/topic-partition.ts'
 import { pause } from '../env/pause.ts'
+import { requireGuardedCopies } from './acl-sync.ts'
 import type { Cluster, MirroredTopic } from './cluster.ts'
 import { Fetcher, type FetcherOwner, truncationMessage } from './fetcher.ts'
 import { GONE_FROM_SOURCE, lacksPermission, problemOf, RECREATED } from './problems.ts'
@@ -38,7 +39,7 @@ const NEVER = Number.POSITIVE_INFINITY
 /** Copies the partitions of one mirror that this broker leads. */
 export class Fetchers implements FetcherOwner {
   readonly #cluster: Cluster
-  readonly #mirror: Pick<MirrorImage, 'name' | 'sourceClusterId'>
+  readonly #mirror: Pick<MirrorImage, 'name' | 'sourceClusterId' | 'copiesAcls'>
   readonly #source: KafkaClient
   readonly #all: AllFetchers
   readonly #own = new Set<Fetcher>()
@@ -125,6 +126,7 @@ export class Fetchers implements FetcherOwner {
       const waiting = [...this.#tracked.values()].filter(({ isRouted }) => !isRouted)
       if (waiting.length === 0) break
       try {
+        if (this.#mirror.copiesAcls) await requireGuardedCopies(this.#cluster, this.#source)
         const names = [...new Set(waiting.map(({ topic }) => topic))]
         const found = await sourceMetadata(this.#source, this.#mirror.sourceClusterId, names)
         this.#place(waiting, found)

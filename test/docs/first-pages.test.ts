@@ -143,6 +143,8 @@ describe('docs/troubleshooting.md', { timeout }, () => {
       `ottla run --port ${taken} -- ottla serve --memory --port ${taken}`,
       'ottla run --data-dir taken -- ottla serve --port 0 --data-dir taken',
       'ottla run --set num.partitons=3 -- true',
+      'ottla run --set principal.builder.class=my.Own -- true',
+      'ottla run --set listener.name.other.ssl.client.auth=required -- true',
       UNUSED,
       `ottla topic list --brokers 127.0.0.1:${closed}`,
       `ottla run --port ${open} --set advertised.listeners=PLAINTEXT://127.0.0.1:${closed} -- ${PRODUCE} --brokers 127.0.0.1:${open}`,

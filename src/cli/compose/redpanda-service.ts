@@ -206,7 +206,7 @@ function listOf(addresses: readonly Address[]): Variable | undefined {
 
 /** Returns the settings for SASL, TLS and ACLs. */
 function securitySettings(given: Given, listeners: readonly Address[], container: Container) {
-  const isOn = (name: string) => /^(true|yes|on|y)$/i.test(given.take(name)?.value ?? '')
+  const isOn = (name: string) => /^(true|yes|on|y|1)$/i.test(given.take(name)?.value ?? '')
   const hasSasl = isOn('enable_sasl')
   const values = new Map<string, string>()
   const protocols = listeners.map(({ name, place }, index) => {

@@ -100,13 +100,13 @@ export const brokerOnlyKeys = {
     default: null,
     min: 0,
     max: 65_535,
-    doc: 'Port of a Schema Registry with the HTTP API of Confluent, on the address of the first listener or of ottla.schema.registry.listener; 0 for any free port. Unset: none.',
+    doc: 'Port of a Schema Registry with the HTTP API of Confluent, on the address of the listener that ottla.schema.registry.listener chooses; 0 for any free port. Unset: none.',
   },
   'ottla.schema.registry.listener': {
     type: 'string',
     scope: 'node',
     default: null,
-    doc: 'Name of the listener whose address, TLS settings, users and ACLs the Schema Registry shares: HTTPS if the listener has TLS, basic authentication if it has SASL. With an authorizer, clients need READ on the topic _schemas, and WRITE to change schemas or settings. With none, it has plain HTTP, and whoever reaches it may change schemas. Unset: the first listener that is not reserved for other brokers.',
+    doc: 'Name of the listener whose address, TLS settings, users and ACLs the Schema Registry shares: HTTPS if the listener has TLS, basic authentication if it has SASL. With an authorizer, clients need READ on the topic _schemas, and WRITE to change schemas or settings. With none, it has plain HTTP, and whoever reaches it may change schemas. Unset: the first listener that is not reserved for other brokers if it has a login, and else the first of all.',
   },
   'ottla.schema.registry.properties': {
     type: 'string',

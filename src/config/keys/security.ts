@@ -44,7 +44,14 @@ export const securityKeys = {
     type: 'string',
     scope: 'node',
     default: null,
-    doc: 'The listener whose address, TLS, users and ACLs the admin port shares. Callers need ALTER on the cluster. With none, whoever reaches the port may use it. Unset: the first listener that is not reserved for other brokers.',
+    doc: 'The listener whose address, TLS, users and ACLs the admin port shares. Callers need ALTER on the cluster. With none, whoever reaches the port may use it. Unset: the first listener that is not reserved for other brokers if it has a login, and else the first of all.',
+  },
+  'ottla.run.password': {
+    type: 'password',
+    scope: 'node',
+    default: null,
+    listedIfSet: true,
+    doc: 'For tests: with this password, the name ottla-run may do everything on the admin port and in the Schema Registry. If these need a login, ottla run and the library choose one, and put it into their URLs.',
   },
   'ottla.loopback.https.enable': {
     type: 'boolean',

@@ -1,33 +1,21 @@
-import { randomUUID } from 'node:crypto'
 import { isLoopback } from '../../base/loopback.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type ListenerConfig, usesTls } from '../../config/listeners.ts'
-import type { UserPassword } from '../../config/users.ts'
 import type { HttpRequest, Logger } from '../../env/env.ts'
 import { readConfigFile } from '../../env/node/disk/config-file.ts'
 import { nodeHttp } from '../../env/node/http/http.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { type HttpPort, openHttpPort } from '../../http/http-port.ts'
-import {
-  type ListenerSecurity,
-  logIn,
-  loginAmong,
-  withoutSecurity,
-} from '../../http/listener-security.ts'
-import {
-  checkPort,
-  hasLogin,
-  isGuarded,
-  listenerOf,
-  warnOfOpenPorts,
-} from '../../launch/access-rule.ts'
+import { type ListenerSecurity, logIn, withoutSecurity } from '../../http/listener-security.ts'
+import { checkPort, hasLogin, listenerOf, warnOfOpenPorts } from '../../launch/access-rule.ts'
 import { BrokerSecurity } from '../../launch/broker-security.ts'
 import type { DeclaredTopic } from '../../launch/cluster-spec.ts'
 import type { FirstClient } from '../../launch/first-client.ts'
 import { brokerInProcess } from '../../launch/local-broker.ts'
 import { LOOPBACK } from '../../launch/node-settings.ts'
 import { openProbePort } from '../../launch/probes.ts'
+import { runLoginOf, withRunLogin } from '../../launch/run-login.ts'
 import { ServiceAudit } from '../../launch/service-audit.ts'
 import { withLogin } from '../../launch/variables.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
@@ -58,8 +46,6 @@ const INHERITED = [
   'ottla.connect.allowed.files',
   ...LENDING_KEYS,
 ] as const
-/** The name in the login that a run gives its tests. The cluster has no such user. */
-const RUN_USER = 'ottla-run'
 const AUDIT = 'ottla.audit.log.enable'
 
 /** An HTTP port with which tests in other processes control the nodes. */
@@ -71,8 +57,6 @@ export class AdminPort {
   readonly #config: BrokerConfig
   /** If there is one, the port has its address, TLS and users, and callers need ALTER on the cluster. */
   readonly #listener: ListenerConfig | undefined
-  /** The login of the program for which the port was opened, if the port has a login or ACLs. */
-  readonly #ownLogin: UserPassword | undefined
   #security: ListenerSecurity = withoutSecurity('')
   #hasTls = false
   #audit: ServiceAudit | undefined
@@ -88,9 +72,6 @@ export class AdminPort {
     this.#port = port
     this.#config = config
     this.#listener = listenerOf(config, 'admin')
-    if (isForRun && this.#listener !== undefined && isGuarded(config, this.#listener)) {
-      this.#ownLogin = { username: RUN_USER, password: randomUUID() }
-    }
     this.#isForRun = isForRun
     this.#served = new Promise((resolve) => {
       this.#isServed = resolve
@@ -129,7 +110,7 @@ export class AdminPort {
 
   /** The URL with the login of the run. It must not be logged. */
   get urlForRun(): string | undefined {
-    return this.#http && withLogin(this.#http.url, this.#ownLogin)
+    return this.#http && withLogin(this.#http.url, runLoginOf(this.#config, 'admin'))
   }
 
   async #brokersFor(request: HttpRequest): Promise<AdminBrokers | undefined> {
@@ -179,26 +160,17 @@ export class AdminPort {
       const security = new BrokerSecurity(local, config, clock).of(listener)
       // The port is open already, and gets renewed certificates from here on.
       if (this.#hasTls) await security.open(async () => http)
-      this.#security = { ...security, logIn: this.#logInWith(security, config, listener) }
+      // Without TLS, no caller can show the certificate that the listener demands.
+      const isShut =
+        listener.securityProtocol === 'SSL' && hasLogin(config, listener) && !this.#hasTls
+      const logIn = isShut ? async () => undefined : security.logIn
+      this.#security = withRunLogin({ ...security, logIn }, config)
     }
     const { host = '127.0.0.1' } = broker().listeners[0] ?? {}
     this.#brokers = new AdminBrokers(main, (options) =>
       startKafka(this.#inheriting({ host, ...options }), firstClient),
     )
     this.#isServed()
-  }
-
-  #logInWith(
-    { logIn }: ListenerSecurity,
-    config: BrokerConfig,
-    listener: ListenerConfig,
-  ): ListenerSecurity['logIn'] {
-    const own = this.#ownLogin && loginAmong(new Map([[RUN_USER, this.#ownLogin.password]]))
-    // Without TLS, no caller can show the certificate that the listener demands.
-    const isShut =
-      listener.securityProtocol === 'SSL' && hasLogin(config, listener) && !this.#hasTls
-    return async (credentials) =>
-      (await own?.(credentials)) ?? (isShut ? undefined : logIn(credentials))
   }
 
   /** Returns the options of a further broker, which has the same `--like`, `--chaos` and `--check`. */

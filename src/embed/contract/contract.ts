@@ -72,7 +72,7 @@ export interface PubSubOptions {
 
 /** The URLs of the services that run. Those of a cluster lead to its first node. */
 export interface ServiceAddresses {
-  /** With `users`, it has `USER:PASSWORD@` of the first super user, or else of the first user. */
+  /** With `users` or ACLs, it has `USER:PASSWORD@` of a login that may do everything there. */
   readonly schemaRegistryUrl?: string
   readonly consoleUrl?: string
   readonly httpUrl?: string

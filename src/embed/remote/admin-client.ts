@@ -104,6 +104,10 @@ export class AdminClient {
     if (status === 200 && 'result' in answer) return untagged(answer.result) as Value
     if (status === 200 && 'error' in answer) throw receivedError(answer.error)
     const reason = 'error' in answer ? `: ${answer.error}` : ''
+    if (status === 401) {
+      const ways = 'put USER:PASSWORD@ into its URL, or start it with ottla.admin.listener=none'
+      throw new Error(`the admin port at ${origin} needs a valid login: ${ways}`)
+    }
     const hint = [200, 404].includes(status) ? '; is it the admin port of Ottla 0.4 or later?' : ''
     throw new Error(`${origin} answers with status ${status}${reason}${hint}`)
   }

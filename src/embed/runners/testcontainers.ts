@@ -19,10 +19,10 @@ import {
   type ClientFacts,
   connectionString,
   hostOf,
-  mightiestOf,
   REGISTRY_GUARDS,
   withLogin,
 } from '../../launch/variables.ts'
+import { principalsIn } from '../../security/acls/confinement.ts'
 import type { NewTopic, StartOptions, TopicSpec } from '../contract/contract.ts'
 import {
   COUNT,
@@ -301,8 +301,10 @@ function factsOf(options: OttlaContainerOptions): ClientFacts {
   }
 }
 
+/** Returns the first super user, whom no ACL keeps out, or else the first user. */
 function userOf({ users = [], properties = {} }: OttlaContainerOptions) {
-  return mightiestOf(users, String(properties['super.users'] ?? ''))
+  const superUsers = principalsIn(String(properties['super.users'] ?? ''))
+  return users.find(({ username }) => superUsers.includes(`User:${username}`)) ?? users[0]
 }
 
 function argumentsOf(options: OttlaContainerOptions): string[] {

@@ -15,11 +15,12 @@ export function mistakeInAcl(acl: Partial<Acl>): string | undefined {
 
 function mistakeInPrincipal({ principal }: Partial<Acl>): string | undefined {
   if (principal === undefined) return undefined
-  const name = principal.slice(principal.indexOf(':') + 1).trim()
+  const name = principal.replace(/^\s*user\s*:/i, '').trim()
   if (name === '') return `${principal} has no name`
   if (name.endsWith(WILDCARD) && name !== WILDCARD) {
     return `${principal}: users have no prefixes; name each user, or all with ${USER}*`
   }
+  if (name.includes(',') && !name.includes('=')) return `${principal}: name each user on its own`
   // All clients have principals of one type, and a certificate's name has no blanks after commas.
   const right = USER + (/^\w+=/.test(name) ? name.replaceAll(/(?<!\\), +(?=\w+=)/g, ',') : name)
   return principal === right ? undefined : `${principal} is no user; did you mean ${right}?`
@@ -43,8 +44,11 @@ function mistakeInName({ resourceType, resourceName, patternType }: Partial<Acl>
   if (resourceName === WILDCARD && patternType === PatternType.LITERAL) return undefined
   const star = resourceName.indexOf(WILDCARD)
   if (star !== -1) {
-    const right = star === 0 ? 'the name *' : `the prefix ${resourceName.slice(0, star)}`
-    return `${resourceName}: a * within a name or a prefix is no wildcard; did you mean ${right}?`
+    const advice =
+      star === 0
+        ? 'no ACL can match the end of a name'
+        : `did you mean the prefix ${resourceName.slice(0, star)}?`
+    return `${resourceName}: a * within a name or a prefix is no wildcard; ${advice}`
   }
   // Subjects have the ACLs of topics of their names, so only what looks like a list is refused.
   const isList = resourceType === ResourceType.TOPIC && /[,\s]/.test(resourceName)

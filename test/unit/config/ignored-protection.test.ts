@@ -74,6 +74,7 @@ describe('a start', () => {
     'sasl.login.callback.handler.class=my.Own',
     'security.protocol=SASL_SSL',
     'ssl.client.path=/a',
+    'sasl.oauthbearer.expected.scope=test',
     'zookeeper.ssl.cipher.suites=a',
   ])('goes on with %s', (line) => {
     expect(plan(line).nodes).toHaveLength(1)

@@ -55,7 +55,7 @@ describe.each(PORTS)('the $name port', (port) => {
   })
 
   it('is open beside a login only if its key says so', () => {
-    const listeners = 'SASL_SSL://:9092,PLAINTEXT://:9094'
+    const listeners = 'PLAINTEXT://:9094,SASL_SSL://localhost:9092'
     const ofNodes = { 'inter.broker.listener.name': 'SASL_SSL' }
     const chosen = (listener: string) => outcome(listeners, { ...ofNodes, [listenerKey]: listener })
     expect(outcome(listeners, { ...ofNodes, ...ANONYMOUS })).toContain(
@@ -66,6 +66,16 @@ describe.each(PORTS)('the $name port', (port) => {
     expect(chosen('none')).toMatch(mayHaveNone ? warns : 'is not a listener for clients')
   })
 })
+
+it.each(['PLAINTEXT', 'SASL_PLAINTEXT'])(
+  'the registry and the admin port do not follow open clients from %s on loopback',
+  (first) => {
+    const listeners = `${first}://127.0.0.1:1,SSL://192.0.2.1:2`
+    const config = BrokerConfig.of({ listeners, 'inter.broker.listener.name': first })
+    for (const port of ['registry', 'admin'] as const)
+      expect(listenerOf(config, port)?.host).toBe('127.0.0.1')
+  },
+)
 
 it('ACLs of subjects are refused beside a registry that would bypass them', () => {
   const registry = { 'ottla.schema.registry.port': '1', 'ottla.schema.registry.listener': 'none' }

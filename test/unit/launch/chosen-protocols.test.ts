@@ -40,4 +40,6 @@ it('refuses users and TLS that no listener has', async () => {
   const users = [{ username: 'ann', password: 'secret' }]
   await expect(startBroker({ users, properties })).rejects.toThrow('Add PLAINTEXT:SASL_PLAINTEXT')
   await expect(startBroker({ tls: true, properties })).rejects.toThrow('tls has no effect')
+  const mutual = startBroker({ properties: { 'ssl.client.auth': 'required' } })
+  await expect(mutual).rejects.toThrow('Add PLAINTEXT:SSL')
 })

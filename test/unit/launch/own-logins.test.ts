@@ -25,12 +25,18 @@ async function statusesOf(address: string | undefined, path: string) {
 it.each([
   [startBroker, {}],
   [startBroker, { tls: true }],
-  [startBroker, { properties: { ...ACLS, 'super.users': 'User:root' } }],
+  [startBroker, { properties: ACLS }],
   [startCluster, {}],
 ])('the URL of a registry has a login (%#)', async (start, options) => {
   await using kafka = await start({ users, schemaRegistry: true, ...options })
   expect(kafka.env['SCHEMA_REGISTRY_URL']).toBe(kafka.schemaRegistryUrl)
   expect(await statusesOf(kafka.schemaRegistryUrl, '/subjects')).toEqual([200, 401])
+})
+
+it('the URL of a registry has no login if the ACLs let everybody in', async () => {
+  const properties = { ...ACLS, 'super.users': 'User:ANONYMOUS' }
+  await using broker = await startBroker({ schemaRegistry: true, properties })
+  expect((await fetch(`${broker.schemaRegistryUrl}/subjects`)).status).toBe(200)
 })
 
 it('a test that names the listener of its registry brings its own login', async () => {
@@ -68,8 +74,7 @@ it('ottla run gives its program both logins, and logs neither', async () => {
   const words = [process.execPath, '-e', `(async () => {${program}})()`]
   const run = new OttlaProcess(['run', ...options.split(' '), '--', ...words], tmpdir())
   const { code, stdout, stderr } = await run.end()
-  const [, secret = ''] =
-    /^http:\/\/ottla-run:(.+?)@\S+ http:\/\/ann:hush-hush@/m.exec(stdout) ?? []
+  const [, secret = ''] = /^http:\/\/ottla-run:(.+?)@\S+ http:\/\/ottla-run:\1@/m.exec(stdout) ?? []
   expect([code, secret.length], stderr).toEqual([0, 36])
   expect(stdout.replace(/^http.*/m, '') + stderr).not.toMatch(new RegExp(`${secret}|hush-hush`))
 })

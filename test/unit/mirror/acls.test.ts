@@ -134,6 +134,20 @@ describe("a mirror's ACLs", { tags: 'system' }, () => {
     expect(open(copy, 'orders')).toBe('')
   })
 
+  it('hold records back from a cluster that has lost its authorizer', async () => {
+    const settings = { ...GUARDED }
+    const [source, copy] = await Promise.all([oneBroker(GUARDED), oneBroker(settings)])
+    await source.create('orders')
+    await mirror(copy, source)
+    await copy.close()
+    await source.must('produce orders -v secret')
+    settings['authorizer.class.name'] = ''
+    await copy.start()
+    const described = async () => (await copy.ottla('mirror describe m')).stdout
+    await eventually(described).toMatch(/orders.*this cluster has no authorizer/)
+    expect(await copy.must('consume orders --from start --exit')).not.toContain('secret')
+  })
+
   it('are refused where they would have no effect', async () => {
     const [[source, copy], unguarded] = await Promise.all([pair(), oneBroker()])
     const refusal = async (side: OneBroker) =>

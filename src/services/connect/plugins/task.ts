@@ -16,6 +16,8 @@ export interface TaskContext {
   readonly config: Config
   /** The keys whose values come from such references. No command may have those values. */
   readonly referredKeys?: readonly string[]
+  /** The columns of unwrapped change events that the connector's transforms are to hide. */
+  readonly hiddenColumns?: readonly string[]
   readonly clock: Clock
   readonly logger: Logger
   /**

@@ -10,12 +10,14 @@ import type { ListedTable } from './tables.ts'
 /**
  * Throws if a mask or an exclusion hides nothing, since a value cannot be taken back from a topic.
  * `gone` has the full names that columns had before they were dropped or renamed.
+ * `ofTransforms` has the bare names of the columns that transforms hide.
  */
 export async function checkMasks(
   connection: Connection,
   context: TableContext,
   all: readonly ListedTable[],
   gone: readonly string[],
+  ofTransforms: readonly string[],
 ): Promise<void> {
   const { settings } = context
   const { schemas, tables, columns, masks } = settings
@@ -25,7 +27,7 @@ export async function checkMasks(
     requireMatches(settings, 'schema.exclude.list', schemas.excluded, 'schema', names)
   }
   requireMatches(settings, 'table.exclude.list', tables.excluded, 'SCHEMA.TABLE', all.map(nameOf))
-  if (masks.length + columns.excluded.length === 0) return
+  if (masks.length + columns.excluded.length + ofTransforms.length === 0) return
   const catalog = new Catalog(connection)
   const names: string[] = []
   const untruncated = new Set<string>()
@@ -40,6 +42,14 @@ export async function checkMasks(
   }
   const what = 'SCHEMA.TABLE.COLUMN of a captured table'
   requireMatches(settings, 'column.exclude.list', columns.excluded, what, names, gone)
+  const bare = (name: string) => name.slice(name.lastIndexOf('.') + 1)
+  for (const text of ofTransforms) {
+    const field = { text, matches: (name: string) => name === text || name.endsWith(`.${text}`) }
+    requireMatches(settings, 'a transform', [field], 'captured column', names.map(bare), [
+      ...names,
+      ...gone,
+    ])
+  }
   for (const { kind, columns: patterns } of masks) {
     // The key of a hash has its salt, which no message may show.
     const key = kind === 'truncate' ? 'column.truncate' : 'column.mask'
@@ -58,7 +68,7 @@ export async function checkMasks(
 function requireMatches(
   { unmatched }: Settings,
   key: string,
-  patterns: readonly Pattern[],
+  patterns: readonly Pick<Pattern, 'text' | 'matches'>[],
   what: string,
   names: readonly string[],
   gone: readonly string[] = [],

@@ -50,7 +50,13 @@ export const startPostgresSource: StartSource = async (context, offsets, stored,
     const history: TableHistory = new TableHistory(ofTables, progress, shared, server, stored)
     const tables = await listTables(plan.connection, settings)
     await history.checkAll(tables, 0)
-    await checkMasks(plan.connection, ofTables, tables, history.goneNames)
+    await checkMasks(
+      plan.connection,
+      ofTables,
+      tables,
+      history.goneNames,
+      context.hiddenColumns ?? [],
+    )
     if (plan.willRead) await checkOverrides(new Catalog(plan.connection), ofTables, tables)
     if (plan.skipsChanges) history.gaps.note('skipped')
     if (plan.replication !== undefined) await history.checkGaps()

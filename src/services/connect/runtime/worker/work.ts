@@ -11,6 +11,7 @@ import { codecOf } from './client-options.ts'
 import { Conversion, type Steps } from './conversion.ts'
 import { failureOf } from './failures.ts'
 import { guardedStores } from './guarded-stores.ts'
+import { hiddenColumnsOf } from './hidden-columns.ts'
 import { Reporter } from './reporter.ts'
 import { addRetries } from './retries.ts'
 import type { RunContext, WorkerDependencies } from './run.ts'
@@ -65,6 +66,7 @@ async function runConnector(
     clusterId: clusterId ?? '',
     config: connector.config,
     referredKeys: task.referredKeys,
+    hiddenColumns: hiddenColumnsOf(task.plan),
     clock,
     logger: reporter.logger(),
     signal: ending.signal,
