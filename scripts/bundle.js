@@ -405,6 +405,7 @@ writeDeclarations(root, `${root}/dist`, {
   'src/embed/runners/matchers.ts': 'matchers.d.ts',
   'src/embed/runners/testcontainers.ts': 'testcontainers.d.ts',
   'src/embed/runners/vitest.ts': 'vitest.d.mts',
+  'src/embed/runners/vitest-matchers.ts': 'matchers.d.mts',
   'src/embed/runners/vitest-setup.ts': 'vitest-setup.d.mts',
 })
 const inputs = new Set([

@@ -295,7 +295,15 @@ describe('the declarations of the package', { timeout: TIMEOUT_MS }, () => {
        const broker = await startBroker({ topics: [{}] })
        broker.on('nothing', () => {})`,
     )
-    expect(await node(tsc, ...STRICT, 'types.mts')).toBe('')
+    write(
+      'matchers.mts',
+      `import { matchers } from 'ottla/matchers'
+       import { expect } from 'vitest'
+       expect.extend(matchers)
+       await expect({}).toHaveCaughtUp('g')`,
+    )
+    for (const file of ['types.mts', 'matchers.mts'])
+      expect(await node(tsc, ...STRICT, file)).toBe('')
     await expect(node(tsc, ...STRICT, 'wrong.mts')).rejects.toMatchObject({
       stdout: expect.stringMatching(
         /wrong\.mts\(2,[\s\S]*TopicSpec'[\s\S]*wrong\.mts\(3,[\s\S]*"nothing"/,

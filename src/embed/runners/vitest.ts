@@ -10,13 +10,9 @@ import {
 } from 'ottla'
 import { test as base, expect, type TestAPI, type TestContext } from 'vitest'
 import { writeArtefact } from '../../env/node/disk/artefact.ts'
-import { type BrokerMatchers, matchers } from './matchers.ts'
+import { matchers } from './matchers.ts'
 import { finishMatchers } from './unawaited.ts'
-
-declare module 'vitest' {
-  // Without type parameters, since Vitest 4 and 5 have different ones.
-  interface Matchers extends BrokerMatchers {}
-}
+import './vitest-matchers.ts'
 
 expect.extend(matchers)
 
