@@ -125,14 +125,16 @@ export class Reachability {
   /** Resolves to what speaks against going on, as far as this one node is concerned. */
   async #ask(place: Place): Promise<string | undefined> {
     const { nodeId, peers } = place
-    const { brokerId, brokers, leaderId, metadata } = this.#options
+    const { brokerId, brokers, leaderId, listenerName, metadata } = this.#options
     const callBack = {
       asBroker: peers === brokers && metadata.current.brokers.has(brokerId),
       asVoter: this.#voter(brokerId).endpoint !== undefined,
     }
     if (!callBack.asBroker && !callBack.asVoter) return undefined
     try {
-      const response = await this.#send(place, { callBack }, 2 * this.#timeoutMs)
+      // A separate controller has neither a listener nor a login with which to call brokers.
+      const canAsk = peers !== brokers || listenerName !== ''
+      const response = canAsk && (await this.#send(place, { callBack }, 2 * this.#timeoutMs))
       const failure = response ? response.callBack?.failures?.join('; ') : this.#waitForNames()
       if (failure) return `node ${nodeId} has not reached it: ${failure}`
       // A broker that is not in service yet has only tried the address of the controller.

@@ -161,10 +161,21 @@ describe('a node of a cluster', () => {
     const [id, other] = controllerId === 0 ? [1, 0] : [0, 1]
     for (const each of [other, 3]) stale[each]!.set(ports[id]!.C, 'nothing')
     nodes[id]!.serve()
-    await expect.poll(nodes[id]!.probe).toContain(`node ${other} has not reached it`)
-    await expect.poll(nodes[id]!.probe).toContain('node 3 has not reached it')
+    await expect.poll(() => nodes[id]!.probe()).toContain(`node ${other} has not reached it`)
+    await expect.poll(() => nodes[id]!.probe()).toContain('node 3 has not reached it')
     for (const each of stale) each.clear()
-    await expect.poll(nodes[id]!.probe).toBe(OK)
+    await expect.poll(() => nodes[id]!.probe()).toBe(OK)
+  })
+
+  it('that is a controller without a listener for brokers waits for cached names', async () => {
+    const { nodes, ports, start } = await cluster(['controller', 'broker'])
+    await nodes[0]!.broker.stop()
+    const own = { listeners: `C://${HOST}:${ports[0]!.C}`, 'inter.broker.listener.name': '' }
+    const { serve, probe, clock } = await start(0, own)
+    serve()
+    await expect.poll(() => probe()).toContain('more to expire')
+    await clock.advance(30_000)
+    await expect.poll(() => probe()).toBe(OK)
   })
 
   it('waits for a broker that it cannot ask, but not for nodes that are down', async () => {
@@ -172,9 +183,11 @@ describe('a node of a cluster', () => {
     stale[0]!.set(ports[3]!.A, 'nothing')
     await nodes[2]!.broker.stop('alone')
     nodes[0]!.serve()
-    await expect.poll(nodes[0]!.probe).toMatch(/^not ready: node 3 does not say .*no route\n$/)
+    await expect
+      .poll(() => nodes[0]!.probe())
+      .toMatch(/^not ready: node 3 does not say .*no route\n$/)
     await nodes[3]!.broker.stop()
-    await expect.poll(nodes[0]!.probe).toBe(OK)
+    await expect.poll(() => nodes[0]!.probe()).toBe(OK)
   })
 
   it('catches up while the listener between brokers changes', async () => {
