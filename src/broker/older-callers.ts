@@ -3,7 +3,7 @@ import type { Endpoint } from '../base/host-port.ts'
 import type { Logger } from '../env/env.ts'
 import { COMMIT_REPORTS_FEATURE } from './controller/features.ts'
 import type { MetadataImage } from './metadata/metadata-image.ts'
-import { isTooOld, OlderNode } from './peer/older-node.ts'
+import { isTooOld, OlderNode, type Release } from './peer/older-node.ts'
 import type { Peers } from './peer/peers.ts'
 import type { Voter } from './quorum/voter-set.ts'
 
@@ -22,7 +22,7 @@ const CALL_BACK_MS = 500
 export class OlderCallers {
   readonly #options: OlderCallersOptions
   /** What the controller listener of the caller has said, by connection. */
-  readonly #calledBack = new WeakMap<object, Promise<boolean | undefined>>()
+  readonly #calledBack = new WeakMap<object, Promise<Release | undefined>>()
   /** The connections whose refusal is in the log. */
   readonly #reported = new WeakSet<object>()
 
@@ -56,15 +56,16 @@ export class OlderCallers {
       return !request.registerBroker.features?.some(({ name }) => name === COMMIT_REPORTS_FEATURE)
     }
     const endpoint = this.#controllerOf(request, nodeId)
-    const isOlder =
+    const release =
       endpoint &&
       (await this.#calledBack.getOrInsertComputed(connection, () =>
-        controllers.isOlderAt(endpoint, CALL_BACK_MS),
+        controllers.releaseAt(endpoint, CALL_BACK_MS),
       ))
+    if (release !== undefined) return release === 'older'
     const broker = metadata.current.brokers.get(nodeId)
     // A restore and an import register brokers without endpoints, which have never run.
     const hasRun = broker !== undefined && broker.endpoints.size > 0
-    return isOlder ?? (hasRun && !broker.supportedFeatures.has(COMMIT_REPORTS_FEATURE))
+    return hasRun && !broker.supportedFeatures.has(COMMIT_REPORTS_FEATURE)
   }
 
   #controllerOf(request: ControlRequest, nodeId: number): Endpoint | undefined {

@@ -126,6 +126,8 @@ it.for<[string, Roles[], number]>([
   ['a controller', MIXED, 2],
   ['a broker', MIXED, 3],
   ['the only voter', ['broker,controller', 'broker'], 0],
+  // It goes by what the brokers have registered, which only the real release shows.
+  ...(process.env['OTTLA_OLDER_MAIN'] ? [['a lone controller', ['broker', 'controller'], 1]] : []),
 ])('%s does not start among older nodes', { timeout: TIMEOUT_MS }, async ([, roles, id]) => {
   const cluster = await clusterOf(roles)
   await cluster.startAll(older)
@@ -158,6 +160,9 @@ it('all nodes stop, and only upgraded ones return', { timeout: TIMEOUT_MS }, asy
     const before = cluster.filesOf(id, '__cluster_metadata-0/*.log')
     await printsRefusal(cluster.start(id, older), `node ${id}`)
     expect(cluster.filesOf(id, '__cluster_metadata-0/*.log')).toEqual(before)
+    // The forgotten node keeps no upgraded one from a restart.
+    await cluster.stop(1)
+    await cluster.start(1, built).ready()
     await cluster.stop(id)
   }
   await cluster.startAll(built, [2, 3])
@@ -166,6 +171,17 @@ it('all nodes stop, and only upgraded ones return', { timeout: TIMEOUT_MS }, asy
   // The metadata no longer shows that this broker has had the older release.
   await cluster.stop(3)
   await printsRefusal(cluster.start(3, older), 'node 3')
+})
+
+it('a lone controller starts after its upgraded brokers', { timeout: TIMEOUT_MS }, async () => {
+  const cluster = await clusterOf(['broker', 'controller'])
+  await cluster.startAll(older)
+  await cluster.expectToServe()
+  await cluster.stopAll()
+  const broker = cluster.start(0, built)
+  await broker.prints(/waiting for a controller/)
+  await Promise.all([cluster.start(1, built).ready(), broker.ready()])
+  await cluster.expectToServe()
 })
 
 it('a node follows no older controllers that start after it', { timeout: TIMEOUT_MS }, async () => {

@@ -14,6 +14,9 @@ import { NetworkError } from '../../env/env.ts'
 const PREVIOUS = CONTROL_VERSION - 1
 export const BROKER_RESOURCE = 4
 
+/** The release of another node, compared with this one's. A later one counts as current. */
+export type Release = 'older' | 'previous' | 'current'
+
 interface AskedPeer extends ControlPeer {
   request(
     name: 'DescribeConfigs',

@@ -1,7 +1,8 @@
+import { CONTROL_VERSION } from '#protocol'
 import type { Endpoint } from '../../base/host-port.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type Clock, type Logger, type Network, NetworkError } from '../../env/env.ts'
-import { OlderNode } from './older-node.ts'
+import { OlderNode, type Release } from './older-node.ts'
 import { type Peer, type PeerLogin, type PeerTraffic, ReconnectingPeer } from './peer.ts'
 
 export interface PeersOptions {
@@ -53,15 +54,16 @@ export class Peers {
     return peer
   }
 
-  /** Asks whether a node is too old. Resolves to undefined if none of this cluster answers there. */
-  async isOlderAt(endpoint: Endpoint, timeoutMs: number): Promise<boolean | undefined> {
+  /** Asks a node for its release. Resolves to undefined if none of this cluster answers there. */
+  async releaseAt(endpoint: Endpoint, timeoutMs: number): Promise<Release | undefined> {
     const peer = this.to(endpoint)
     try {
-      const { errorCode } = await peer.control({ quorumState: {} }, timeoutMs)
-      return errorCode ? undefined : false
+      const { errorCode, version } = await peer.control({ quorumState: {} }, timeoutMs)
+      if (errorCode) return undefined
+      return (version ?? 0) < CONTROL_VERSION ? 'previous' : 'current'
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
-      return error instanceof OlderNode || undefined
+      return error instanceof OlderNode ? 'older' : undefined
     } finally {
       peer.close()
     }
