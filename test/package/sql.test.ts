@@ -7,8 +7,8 @@ import { Project, TIMEOUT_MS } from './project.ts'
 
 describe('SQL in the installed package', { timeout: TIMEOUT_MS }, () => {
   const project = new Project()
-  const { peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-  const INSTALL = `\n  npm install @duckdb/node-api@${peerDependencies['@duckdb/node-api']}\n`
+  const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const INSTALL = `\n  npm install @duckdb/node-api@${devDependencies['@duckdb/node-api']}\n`
   const ARGS = ['sql', 'select 42 as n', '-o', 'csv']
 
   /** Returns the folder for `@duckdb/node-api`, which is gone after the test. */

@@ -64,7 +64,8 @@ export function unnamedChanges(recorded: Defaults, present: Defaults, changelog:
     const isOfContainer = place.includes('MiB')
     return Object.keys(isOfContainer ? recorded['Broker']! : values).flatMap((key) => {
       const [was, is] = [values[key], present[place]?.[key]].map((it) => it ?? 'the usual one')
-      if (was === is || changelog.includes(`\`${key}\``)) return []
+      const isNamed = ['`', '='].some((end) => changelog.includes(`\`${key}${end}`))
+      if (was === is || isNamed) return []
       return `${place}: the default of ${key} was ${was}, and is ${is}`
     })
   })
