@@ -27,6 +27,11 @@ export function exactValue(value: DuckDBValue, type: DuckDBType | undefined): Ex
     return new JsonNumber(String(isFloat ? shortestFloat(value) : value))
   }
   if (value instanceof duckdb.DuckDBDecimalValue) return new JsonNumber(String(value))
+  if (value instanceof duckdb.DuckDBBlobValue) {
+    // The library leaves a backslash as it is, so that two blobs would have the same text.
+    const parts = Buffer.from(value.bytes).toString('latin1').split('\\')
+    return parts.map((part) => duckdb.blobValue(Buffer.from(part, 'latin1'))).join('\\x5C')
+  }
   if (value instanceof duckdb.DuckDBDateValue && !value.isFinite) {
     return value.days < 0 ? '-infinity' : 'infinity'
   }
