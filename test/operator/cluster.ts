@@ -90,7 +90,8 @@ export class Cluster {
 
   /** Lets an hour pass on each node's clock, so that retention and expiry run. */
   async waitAnHour(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => advanceClock(node.log(), 3_600_000)))
+    const login = `admin:${PASSWORD}`
+    await Promise.all(this.nodes.map((node) => advanceClock(node.log(), 3_600_000, login)))
   }
 
   get addresses(): string[] {
