@@ -50,10 +50,6 @@ export function lookUpOffset(
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD:
       return lookUpTieredEnd(partition, timestamp, reader)
-    case MAX_TIMESTAMP:
-      return offsetOfMaxTimestamp(partition, endFor(partition, reader)).then(
-        (found) => found ?? NOTHING,
-      )
     default:
       return lookUpTimestamp(partition, timestamp, reader)
   }
@@ -85,8 +81,13 @@ async function lookUpTimestamp(
   reader: Reader,
 ): Promise<FoundOffset> {
   const behind = isBehindItsEpoch(partition, reader)
-  const found = await offsetForTimestamp(partition, timestampMs, endFor(partition, reader))
-  if (found !== undefined) return found
+  const end = endFor(partition, reader)
+  // As in Kafka, the largest timestamp is that of the whole log, and gets no answer while its record
+  // cannot be read.
+  const found = await (timestampMs === MAX_TIMESTAMP
+    ? offsetOfMaxTimestamp(partition, partition.log.logEndOffset)
+    : offsetForTimestamp(partition, timestampMs, end))
+  if (found !== undefined && found.offset < end) return found
   // The record may lie between the high watermark and the end of what the previous leader had
   // committed.
   if (behind) throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE)

@@ -136,6 +136,18 @@ describe('ListOffsets', () => {
     disk.release()
   })
 
+  it('-3 finds nothing while the record with the largest timestamp cannot be read', async () => {
+    const { disk, world } = await syncingWorld({ a: 1 })
+    await world.append('a', 0, batchOf(['0'], { timestampMs: 100 }))
+    disk.holdSyncs = true
+    await world.append('a', 0, batchOf(['1'], { timestampMs: 200 }))
+    expect(await exchange(world, 7, request(-3, { isolationLevel: 1 }))).toMatchObject(nothing)
+    expect((await exchange(world, 7, request(-3, { replicaId: -2 }))).offset).toBe(1)
+    world.reelect('a')
+    expect((await exchange(world, 7, request(-3))).errorCode).toBe(ErrorCode.OFFSET_NOT_AVAILABLE)
+    disk.release()
+  })
+
   it('KIP-207: after an election, the latest offset is unavailable until the high watermark has caught up', async () => {
     const { disk, world } = await syncingWorld({ a: 1 })
     await world.append('a', 0, batchOf(['0'], { timestampMs: 100 }))
