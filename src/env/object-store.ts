@@ -221,3 +221,16 @@ export async function* pagesOf(
     page = listed.next
   } while (page !== undefined)
 }
+
+/** Resolves to all pages of a listing, joined. */
+export async function listAll(
+  store: ObjectStore,
+  prefix: string,
+  isShallow = false,
+): Promise<Pick<ObjectPage, 'objects' | 'folders'>> {
+  const pages = await Array.fromAsync(pagesOf(store, prefix, isShallow))
+  return {
+    objects: pages.flatMap(({ objects }) => objects),
+    folders: pages.flatMap(({ folders }) => folders),
+  }
+}

@@ -50,6 +50,8 @@ export class SimulatedBucket {
   lateMs = 2_000
   ignoresConditions = false
   pageSize = 1_000
+  /** Whether the first page of each listing is empty, as S3 allows. */
+  hasEmptyPages = false
   /** The bytes that an upload takes from its source at a time. */
   partBytes = 8 * 1024 * 1024
   /** Called after each write, upload and deletion that took effect. */
@@ -226,6 +228,7 @@ class SimulatedStore implements ObjectStore {
       return slash === -1 ? key : key.slice(0, slash + 1)
     }
     return this.#call({ operation: 'list', key: prefix }, () => {
+      if (bucket.hasEmptyPages && page === '') return { objects: [], folders: [], next: '\0' }
       const left = [...new Set(bucket.keys(prefix).map(entryOf))].filter((entry) => entry > page)
       const entries = left.slice(0, bucket.pageSize)
       return {

@@ -177,8 +177,11 @@ async function lastGenerationIn(store: ObjectStore, clusterId: string) {
     for (const folder of folders) {
       const name = folder.slice(prefix.length, -1)
       if (!/^\d{1,5}$/.test(name)) continue
-      const { objects } = await store.list(folder)
-      if (objects.some(({ key }) => isBackupKey(key))) last = Math.max(last ?? 0, Number(name))
+      for await (const { objects } of pagesOf(store, folder)) {
+        if (!objects.some(({ key }) => isBackupKey(key))) continue
+        last = Math.max(last ?? 0, Number(name))
+        break
+      }
     }
   }
   return last

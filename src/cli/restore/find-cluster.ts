@@ -2,7 +2,7 @@ import { sideBySide } from '../../base/side-by-side.ts'
 import { backupsFolder } from '../../broker/backup/keys.ts'
 import { isBackupKey, ownerKey } from '../../broker/tiered/owner.ts'
 import { dateAt } from '../../env/node/date-at.ts'
-import type { ObjectStore } from '../../env/object-store.ts'
+import { listAll, type ObjectStore } from '../../env/object-store.ts'
 import { RestoreError } from './restore-error.ts'
 import { AT_ONCE } from './restore-options.ts'
 
@@ -16,7 +16,7 @@ interface Found {
 /** Returns the id of the cluster to restore. Rejects with `RestoreError` or `ObjectStoreError`. */
 export async function findCluster(store: ObjectStore, wanted: string | undefined): Promise<string> {
   if (wanted !== undefined && (await clusterIn(store, wanted)) !== undefined) return wanted
-  const { folders, objects } = await store.list('', { isShallow: true })
+  const { folders, objects } = await listAll(store, '', true)
   const found: Found[] = []
   await sideBySide(folders, AT_ONCE, async (folder) => {
     const cluster = await clusterIn(store, folder.slice(0, -1))
@@ -44,15 +44,18 @@ async function clusterIn(store: ObjectStore, clusterId: string): Promise<Found |
   if (/\\|(^|\/)\.{0,2}(\/|$)/.test(clusterId)) return undefined
   const key = ownerKey(clusterId)
   const [backups, owners] = await Promise.all([
-    store.list(backupsFolder(clusterId)),
-    store.list(key, { isShallow: true }),
+    listAll(store, backupsFolder(clusterId)),
+    listAll(store, key, true),
   ])
   const objects = [
     ...backups.objects.filter((object) => isBackupKey(object.key)),
     ...owners.objects.filter((object) => object.key === key),
   ]
   if (objects.length === 0) return undefined
-  return { clusterId, changedMs: Math.max(...objects.map(({ modifiedMs }) => modifiedMs)) }
+  return {
+    clusterId,
+    changedMs: objects.reduce((last, { modifiedMs }) => Math.max(last, modifiedMs), 0),
+  }
 }
 
 function listed(names: readonly string[]): string {

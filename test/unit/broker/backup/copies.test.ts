@@ -110,6 +110,7 @@ describe.each(['missing', 'damaged', 'older'])('an owner that is %s', (fault) =>
     if (fault === 'missing') site.bucket.remove(OWNER)
     else if (fault === 'damaged') site.bucket.damage(OWNER)
     else site.bucket.set(OWNER, older)
+    site.bucket.hasEmptyPages = true
     for (const other of [former, new MemoryDisk()]) {
       const fenced = await site.start({ disk: other })
       await fenced.broker.stop()

@@ -239,6 +239,13 @@ describe('a restore', () => {
     expect(await (await site.start({ disk })).read('events')).toEqual(['a', 'b', 'c'])
   })
 
+  it('finds the backup behind empty pages and other objects', async () => {
+    const site = await lost()
+    Object.assign(site.bucket, { pageSize: 2, hasEmptyPages: true })
+    for (const name of ['!a', '!b', '!c']) site.bucket.set(name, Buffer.alloc(1))
+    expect(await site.restore(new MemoryDisk())).toMatchObject({ clusterId: CLUSTER_ID, topics: 1 })
+  })
+
   it('asks which of several clusters is meant', async () => {
     const site = await lost()
     await (await site.start({ settings: { 'ottla.cluster.id': 'another' } })).broker.stop()
