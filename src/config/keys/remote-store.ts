@@ -26,7 +26,7 @@ export const remoteStoreKeys = {
     type: 'string',
     scope: 'cluster',
     default: null,
-    doc: 'Region of the bucket. Default: AWS_REGION, else us-east-1, from where Amazon redirects.',
+    doc: 'Region of the bucket. Default: AWS_REGION, else that of the AWS profile, else us-east-1, from where Amazon redirects.',
   },
   'ottla.remote.storage.path.style': {
     type: 'boolean',

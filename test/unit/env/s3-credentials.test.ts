@@ -212,3 +212,18 @@ it('reaches the store and STS directly, whatever proxy the variables name', asyn
   await open().write('m', BODY)
   expect(used).toEqual(['ROLE'])
 })
+
+it.each([
+  [{ AWS_PROFILE: 'shop' }, 'eu-west-1'],
+  [{ AWS_PROFILE: 'shop', AWS_REGION: 'eu-north-1' }, 'eu-north-1'],
+  [{}, 'us-east-1'],
+])('with %j, requests are signed for the region %s', async (variables, region) => {
+  const keys = 'aws_access_key_id=A\naws_secret_access_key=s3cret'
+  setFile('AWS_CONFIG_FILE', `[default]\n${keys}\n[profile shop]\nregion=eu-west-1\n${keys}`)
+  const all = { AWS_REGION: '', AWS_DEFAULT_REGION: '', ...variables }
+  for (const [name, value] of Object.entries(all)) vi.stubEnv(name, value)
+  const signatures: (string | undefined)[] = []
+  server.intercept = ({ headers }) => signatures.push(headers.authorization) < 0
+  await open().list('')
+  expect(signatures).toEqual([expect.stringContaining(`/${region}/s3/`)])
+})

@@ -2,6 +2,7 @@ import { Agent as HttpAgent } from 'node:http'
 import { Agent as HttpsAgent } from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HeadBucketCommand, S3Client } from '@aws-sdk/client-s3'
+import { getProfileName, parseKnownFiles } from '@smithy/core/config'
 import { HttpRequest } from '@smithy/core/protocols'
 import { assert } from '../../../base/assert.ts'
 import { slowestTransferMs } from '../../../base/slow-link.ts'
@@ -153,6 +154,13 @@ export class S3Calls {
   }
 }
 
+/** Returns a function for the region of the AWS profile, which reads the files once. */
+function profileRegion(): () => Promise<string> {
+  const reading = parseKnownFiles({ ignoreCache: true })
+  // Amazon names the region of a bucket in a redirect, and most other stores do not care.
+  return async () => (await reading)[getProfileName({})]?.['region'] || 'us-east-1'
+}
+
 function clientOf(settings: ObjectStoreSettings, found: S3Credentials | undefined): S3Client {
   const { endpoint, region, isPathStyle, credentials, refuseAddress } = settings
   const { env } = process
@@ -165,8 +173,7 @@ function clientOf(settings: ObjectStoreSettings, found: S3Credentials | undefine
     ? { httpAgent: new HttpAgent(checking), httpsAgent: new HttpsAgent(checking) }
     : { httpAgent: agent, httpsAgent: agent }
   const client = new S3Client({
-    // Amazon names the region of a bucket in a redirect, and other stores do not care.
-    region: region ?? (env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || 'us-east-1'),
+    region: region ?? (env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || profileRegion()),
     followRegionRedirects: ownEndpoint === undefined,
     forcePathStyle: isPathStyle ?? ownEndpoint !== undefined,
     // The default checksums break other stores. Writes have an MD5, and objects their own sums.
