@@ -19,7 +19,7 @@ import { type Repair, repairPartition } from '../../broker/log/inspection/repair
 import { hasWalName, isWalPath, WalReport } from '../../broker/log/inspection/wal-report.ts'
 import { restoreFromWal } from '../../broker/log/inspection/wal-restore.ts'
 import { REMOTE_PART } from '../../broker/log/remote-part.ts'
-import { fileName } from '../../broker/log/segments/file-names.ts'
+import { fileName, offsetOfName } from '../../broker/log/segments/file-names.ts'
 import { type FoundWalFile, walFileAt } from '../../broker/log/wal/reader.ts'
 import { checkSnapshots } from '../../broker/quorum/snapshot-files.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
@@ -77,7 +77,7 @@ async function dump(
   out: Output,
 ): Promise<void> {
   const wals = new Map<string, WalReport>()
-  for (const { directory, folders, walFile } of await targetsOf(world.disk, paths)) {
+  for (const { directory, folders, walFile, segment } of await targetsOf(world.disk, paths)) {
     if (walFile !== undefined) {
       await new WalPage(world, out).show(walFile, detail)
       continue
@@ -85,7 +85,7 @@ async function dump(
     const wal = wals.get(directory) ?? (await WalReport.of(world.disk, directory))
     wals.set(directory, wal)
     for (const folder of folders) {
-      await new PartitionPage(world, out).show(folder, wal.offsetsOf(folder), detail)
+      await new PartitionPage(world, out).show(folder, wal.offsetsOf(folder), detail, segment)
     }
   }
 }
@@ -289,6 +289,8 @@ interface Target {
   readonly directory: string
   readonly folders: readonly string[]
   readonly walFile?: FoundWalFile
+  /** The base offset of the segment, if the path names one. */
+  readonly segment?: number | undefined
 }
 
 function targetsOf(disk: Disk, paths: readonly string[]): Promise<Target[]> {
@@ -298,7 +300,9 @@ function targetsOf(disk: Disk, paths: readonly string[]): Promise<Target[]> {
     if (walFile !== undefined) return { directory: dirname(path), folders: [], walFile }
     const folders = await partitionFoldersAt(disk, path)
     const [first] = folders
-    if (first !== undefined) return { directory: dirname(first), folders }
+    const segment = offsetOfName(basename(path), '.log')
+    if (first !== undefined) return { directory: dirname(first), folders, segment }
+    if (segment !== undefined) throw new UsageError(`there is no file ${given}`)
     if (!path.endsWith('.wal')) throw new UsageError(`there are no partitions in ${given}`)
     throw new UsageError(`there is no file ${given}; a clean stop may remove the write-ahead log`)
   })

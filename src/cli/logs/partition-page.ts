@@ -23,7 +23,8 @@ export class PartitionPage {
     this.#out = out
   }
 
-  async show(folder: string, logged: LoggedOffsets, detail: Detail): Promise<void> {
+  /** With `only`, the base offset of a segment, the other segments are left out. */
+  async show(folder: string, logged: LoggedOffsets, detail: Detail, only?: number): Promise<void> {
     const report = await reportPartition(this.#disk, folder, false, logged)
     const { logStartOffset, logEndOffset, recoveryPoint, segments } = report
     const size = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
@@ -31,6 +32,7 @@ export class PartitionPage {
     const facts = `${offsets}, ${countWithNoun(segments.length, 'segment')}, ${sizeText(size)}`
     await this.#out.line(`${this.#style.bold(basename(folder))}  ${facts}`)
     for (const segment of segments) {
+      if (only !== undefined && segment.baseOffset !== only) continue
       await this.#out.line(`  ${this.#style.accent(segmentText(segment))}`)
       if (detail.batches) await this.#showBatches(folder, segment, detail)
     }

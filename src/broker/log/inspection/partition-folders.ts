@@ -12,8 +12,11 @@ import { walkWal } from './wal-walk.ts'
  * segment file it names.
  */
 export async function partitionFoldersAt(disk: Disk, path: string): Promise<string[]> {
+  if (offsetOfName(basename(path), '.log') !== undefined) {
+    const isThere = disk.list(dirname(path)).some(({ name }) => name === basename(path))
+    return isThere ? [dirname(path)] : []
+  }
   if (holdsPartition(disk, path)) return [path]
-  if (offsetOfName(basename(path), '.log') !== undefined) return [dirname(path)]
   const found = await partitionFoldersIn(disk, path)
   if (found.length > 0) return found.map((name) => `${path}/${name}`)
   // A partition without records has no files.

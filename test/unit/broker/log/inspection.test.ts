@@ -1,10 +1,14 @@
-import { describe, expect, it } from 'vitest'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import type { Log } from '../../../../src/broker/log/log.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { logsCommand } from '../../../../src/cli/logs/command.ts'
-import type { LogsCommand } from '../../../../src/cli/logs/options.ts'
+import { type LogsCommand, parseLogs } from '../../../../src/cli/logs/options.ts'
 import { styleFor } from '../../../../src/cli/style.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { NodeDisk } from '../../../../src/env/node/disk/disk.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { batchesIn, batchOf, readAll, TOPIC_ID, testEnv, topicConfig, turn } from './harness.ts'
 
@@ -80,6 +84,32 @@ describe('ottla logs', () => {
     expect(text).toMatch(/^1 partition checked, 4\.\d+ kB read: no records lost\n$/)
     expect(code).toBe(0)
     expect((await directory.repair()).text).toContain('0 repairs done, 0 left')
+  })
+
+  it('takes the file of a segment, on a real disk', async () => {
+    const { disk: simulated } = await Directory.filled()
+    const folder = join(mkdtempSync(join(tmpdir(), 'ottla-logs-')), 't-0')
+    onTestFinished(() => rmSync(dirname(folder), { recursive: true }))
+    mkdirSync(folder)
+    const names = simulated.list('/data/t-0').map(({ name }) => name)
+    for (const name of names) {
+      writeFileSync(join(folder, name), simulated.readWhole(`/data/t-0/${name}`) ?? '')
+    }
+    const run = async (verb: string, name = '') => {
+      let text = ''
+      const write = async (more: string) => {
+        text += more
+      }
+      const world = { disk: new NodeDisk(), style: styleFor(false), write }
+      return { code: await logsCommand(parseLogs([verb, join(folder, name)]), world), text }
+    }
+    const [, second] = names.filter((name) => name.endsWith('.log'))
+    expect((await run('dump', second)).text.match(/\d+\.log/g)).toEqual([second])
+    expect(await run('verify', second)).toEqual({
+      code: 0,
+      text: expect.stringContaining('no records lost'),
+    })
+    await expect(run('verify', `${'7'.padStart(20, '0')}.log`)).rejects.toThrow('there is no file')
   })
 
   it('finds no problems in a partition without records, and no partition where there is none', async () => {
