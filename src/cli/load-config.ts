@@ -4,6 +4,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
 import { withProvidedValues } from '../config/config-providers.ts'
 import { environmentSettings, type Variables } from '../config/environment.ts'
+import { lenientText, type ReadText } from '../config/file-text.ts'
 import { PropertiesError } from '../config/properties.ts'
 import {
   fileSettings,
@@ -39,7 +40,7 @@ export interface Described {
 export function describeCluster(
   flags: StartFlags,
   variables: Variables,
-  readFile: (path: string) => string,
+  readFile: ReadText,
   /** The variables that count as settings. A config provider may still read any of `variables`. */
   settingVariables: Variables = variables,
 ): Described {
@@ -85,7 +86,7 @@ export interface LoadedConfig extends Omit<Described, 'unused'> {
 export function loadConfig(
   flags: StartFlags,
   variables: Variables,
-  readFile: (path: string) => string,
+  readFile: ReadText,
   defaults: readonly Setting[] = [],
 ): LoadedConfig {
   const described = describeCluster(flags, variables, readFile)
@@ -109,10 +110,10 @@ function overrideSetting(text: string): Setting {
   return { key: text.slice(0, equals), value: text.slice(equals + 1), source: '--override' }
 }
 
-function readConfigFile(path: string, readFile: (path: string) => string): Setting[] {
+function readConfigFile(path: string, readFile: ReadText): Setting[] {
   let text: string
   try {
-    text = readFile(path)
+    text = readFile(path, lenientText)
   } catch (error) {
     const why = errorText(error)
     throw new UsageError(`cannot read the configuration file ${path}: ${why}`)

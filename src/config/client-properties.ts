@@ -1,6 +1,7 @@
 import type { Setting } from './config-error.ts'
 import { withProvidedValues } from './config-providers.ts'
 import type { Variables } from './environment.ts'
+import type { ReadText } from './file-text.ts'
 import { parseProperties } from './properties.ts'
 
 /** Parses the properties file of a client. `name` is for messages. Throws `PropertiesError`. */
@@ -17,7 +18,7 @@ export function clientFileSettings(text: string, name: string): Setting[] {
 export function clientProperties(
   settings: readonly Setting[],
   variables: Variables,
-  readFile: (path: string) => string,
+  readFile: ReadText,
 ): Map<string, string> {
   const provided = withProvidedValues(settings, variables, readFile)
   return new Map(provided.map(({ key, value }) => [key, value]))

@@ -2,10 +2,10 @@ import { relative } from 'node:path'
 import { errorText } from '../base/error-text.ts'
 import { ConfigError, type Setting } from './config-error.ts'
 import type { Variables } from './environment.ts'
+import { lenientText, type ReadText } from './file-text.ts'
 import { parseProperties } from './properties.ts'
 import { splitList } from './value.ts'
 
-type ReadFile = (path: string) => string
 /** Looks up a value by path and key. Returns undefined if there is none. */
 type Provider = (path: string, key: string) => string | undefined
 
@@ -21,7 +21,7 @@ const REFERENCE = /\$\{([^{}:]+):(?:([^{}]*):)?([^{}:]*)\}/g
 export function withProvidedValues(
   settings: readonly Setting[],
   variables: Variables,
-  readFile: ReadFile,
+  readFile: ReadText,
 ): Setting[] {
   // Only each key's last setting is resolved, so an overridden reference needs no value.
   const last = new Map(settings.map((setting) => [setting.key, setting]))
@@ -83,7 +83,7 @@ function requireAllowed(
 function providerOf(
   className: string,
   variables: Variables,
-  readFile: ReadFile,
+  readFile: ReadText,
 ): Provider | undefined {
   switch (className.replace('org.apache.kafka.common.config.provider.', '')) {
     case 'EnvVarConfigProvider':
@@ -92,7 +92,8 @@ function providerOf(
       return (path, key) => readFile(`${path}/${key}`)
     case 'FileConfigProvider':
       return (path, key) =>
-        parseProperties(readFile(path)).findLast((property) => property.key === key)?.value
+        parseProperties(readFile(path, lenientText)).findLast((property) => property.key === key)
+          ?.value
     default:
       return undefined
   }

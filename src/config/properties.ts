@@ -31,7 +31,13 @@ export function parseProperties(text: string): Property[] {
   // A NUL suggests UTF-16 without a byte order mark, where every key would be ignored as unknown.
   if (text.includes('\0')) throw new PropertiesError('is not UTF-8 text; save it in that encoding')
   const properties: Property[] = []
-  for (const { content, line } of logicalLines(text)) properties.push(parseLine(content, line))
+  for (const { content, line } of logicalLines(text)) {
+    // `lenientText` puts this character in place of an undecodable byte.
+    if (content.includes('\ufffd')) {
+      throw new PropertiesError(`line ${line} is not valid UTF-8; save the file as UTF-8`)
+    }
+    properties.push(parseLine(content, line))
+  }
   return properties
 }
 

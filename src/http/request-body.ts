@@ -1,5 +1,5 @@
 import { type Json, JsonLimitError, parseJson } from '../base/json/json.ts'
-import { fileText } from '../config/file-text.ts'
+import { decoderFor, fileText, UndecodableText } from '../config/file-text.ts'
 import { type HttpRequest, NetworkError } from '../env/env.ts'
 import { HttpError } from './http-error.ts'
 
@@ -42,10 +42,31 @@ export async function readBody(
 
 /**
  * Resolves to the body as text, whatever its content type: curl calls everything a form. The body
- * is often a file, and is decoded like one. Rejects like `readBody`.
+ * is often a file, and is decoded like one. Rejects with `HttpError`.
  */
 export async function readText(request: HttpRequest, maxBytes?: number): Promise<string> {
-  return fileText(await readBody(request, maxBytes))
+  const body = await readBody(request, maxBytes)
+  const { encoding } = decoderOfBody(body, charsetOf(request.header('content-type')))
+  try {
+    return fileText(body, encoding)
+  } catch (error) {
+    if (!(error instanceof UndecodableText)) throw error
+    const other = 'or name its encoding, as in application/json; charset=windows-1252'
+    throw new HttpError(400, `in the body, ${error.message}, ${other}`)
+  }
+}
+
+export function charsetOf(contentType = ''): string | undefined {
+  return /;\s*charset\s*=\s*"?([^\s";]+)/i.exec(contentType)?.[1]?.toLowerCase()
+}
+
+/** Throws `HttpError` for an unknown `charset`. */
+export function decoderOfBody(body: Buffer, charset: string | undefined) {
+  try {
+    return decoderFor(body, charset)
+  } catch {
+    throw new HttpError(415, `the body is in the encoding ${charset?.toUpperCase()}; send UTF-8`)
+  }
 }
 
 /** Parses a body; undefined if it is not JSON. Throws `HttpError` beyond the JSON limits. */

@@ -11,7 +11,7 @@ import type { KafkaClientOptions } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { clientFileSettings, clientProperties } from '../config/client-properties.ts'
 import { ConfigError } from '../config/config-error.ts'
-import { fileText } from '../config/file-text.ts'
+import { lenientText, textReader } from '../config/file-text.ts'
 import { nodeListeners } from '../config/listeners.ts'
 import type { Clock, Env, Logger, Socket } from '../env/env.ts'
 import { readConfigFile } from '../env/node/disk/config-file.ts'
@@ -110,8 +110,8 @@ async function settingsIn(
   const path = config.get(key)
   if (path === null) return undefined
   try {
-    const read = (file: string) => fileText(readConfigFile(file))
-    const written = clientFileSettings(read(path), path)
+    const read = textReader(readConfigFile)
+    const written = clientFileSettings(read(path, lenientText), path)
     return await settingsOf(clientProperties(written, environmentVariables(), read))
   } catch (error) {
     throw new ConfigError(key, path, `cannot be used: ${errorText(error)}`, config.sourceOf(key))

@@ -5,7 +5,7 @@ import { version } from '../base/version.ts'
 import { clientSettings, logsIn } from '../client/client-settings.ts'
 import { clientProperties } from '../config/client-properties.ts'
 import { ConfigError, type Setting } from '../config/config-error.ts'
-import { fileText } from '../config/file-text.ts'
+import { textReader } from '../config/file-text.ts'
 import { jaasFileOf } from '../config/jaas-file.ts'
 import { type BrokerKey, isBrokerKey } from '../config/keys.ts'
 import {
@@ -89,7 +89,7 @@ export async function registryOfVariables(
     .map((key) => [key.slice(STORE.length), given.take(key)?.value ?? ''] as const)
   const timeoutMs = Number(given.take(`${STORE}timeout.ms`)?.value) || 0
   const jaasFile = jaasFileOf({ KAFKA_OPTS: variables[`${PREFIX}OPTS`] }) ?? jaasFileOf(variables)
-  const readText = (path: string) => fileText(readFile(path))
+  const readText = textReader(readFile)
   const users = registryUsers((key) => given.take(key), jaasFile, readText)
   if (users !== undefined) given.take('opts')
   requireNoneIgnored(given)
@@ -146,7 +146,7 @@ class GivenKeys {
       this.#names.set(key, name)
       return [{ key, value, source: sourceOf(name) }]
     })
-    this.#values = clientProperties(settings, variables, (path) => fileText(readFile(path)))
+    this.#values = clientProperties(settings, variables, textReader(readFile))
   }
 
   get keys(): string[] {

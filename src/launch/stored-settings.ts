@@ -2,7 +2,7 @@
 import { readMetaProperties } from '../broker/log/directories/meta-properties.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
-import { fileText } from '../config/file-text.ts'
+import { lenientText } from '../config/file-text.ts'
 import { PropertiesError } from '../config/properties.ts'
 import { fileSettings } from '../config/settings.ts'
 import {
@@ -53,7 +53,7 @@ function settingsIn(disk: Disk, folder: string, file: string): Setting[][] {
   const path = `${folder}/${file}`
   try {
     const bytes = disk.readWhole(path)
-    return bytes === undefined ? [] : [fileSettings(fileText(bytes), path)]
+    return bytes === undefined ? [] : [fileSettings(lenientText(bytes), path)]
   } catch (error) {
     if (error instanceof PropertiesError) throw new StartRefused(`${path} ${error.message}`)
     // The broker reports a folder that it cannot use, and may go on with its others.

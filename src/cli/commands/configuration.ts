@@ -2,7 +2,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { errorText } from '../../base/error-text.ts'
 import type { Variables } from '../../config/environment.ts'
-import { fileText } from '../../config/file-text.ts'
+import { textReader } from '../../config/file-text.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import type { EarlyPorts } from '../../env/node/net/early-ports.ts'
@@ -71,6 +71,4 @@ async function certificateFor(flags: StartFlags): Promise<Certificate> {
   return made
 }
 
-function readText(path: string): string {
-  return fileText(readFileSync(path))
-}
+const readText = textReader((path) => readFileSync(path))

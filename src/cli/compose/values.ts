@@ -1,7 +1,7 @@
 // Reads a YAML file as values that know their line. Every scalar stays a text, as it is written.
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseAllDocuments } from 'yaml'
 import { errorText } from '../../base/error-text.ts'
-import { fileText } from '../../config/file-text.ts'
+import { fileText, lenientText } from '../../config/file-text.ts'
 import { MIB } from '../../config/keys/row.ts'
 import { UsageError } from '../usage-error.ts'
 
@@ -48,7 +48,8 @@ export function readText(readFile: ReadFile, path: string, place: string): strin
   try {
     const bytes = readFile(path)
     if (bytes.length > MAX_FILE_BYTES) throw new Error(`it has more than ${MAX_FILE_BYTES} bytes`)
-    return fileText(bytes).replace(/\r\n?/g, '\n')
+    const decode = path.endsWith('.properties') ? lenientText : fileText
+    return decode(bytes).replace(/\r\n?/g, '\n')
   } catch (error) {
     const why = Object(error).code === 'ENOENT' ? 'there is no such file' : errorText(error)
     throw refusal(place, `cannot read ${path}: ${why}`)

@@ -6,7 +6,7 @@ import { shellWord } from '../../base/shell-word.ts'
 import { parseStoreUrl, STORE_URL_FORMS } from '../../base/store-url.ts'
 import type { Pairs } from '../../broker/backup/format.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { fileText } from '../../config/file-text.ts'
+import { textReader } from '../../config/file-text.ts'
 import { brokerKeyRows } from '../../config/keys.ts'
 import { splitList } from '../../config/value.ts'
 import type { Terminal } from '../../env/terminal.ts'
@@ -81,7 +81,11 @@ export function configOf(options: ParsedOptions, terminal: Terminal, nowMs: numb
     ),
   ]
   const served = { ...parseServe([]), dataDir, configFiles: options.all('config'), set }
-  return loadConfig(served, terminal.variables, (path) => fileText(terminal.readFile(path))).config
+  return loadConfig(
+    served,
+    terminal.variables,
+    textReader((path) => terminal.readFile(path)),
+  ).config
 }
 
 /** Rounds down to a second, as S3 does with its times, so that nothing later is read. */

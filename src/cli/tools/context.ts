@@ -6,7 +6,7 @@ import type { ClientWorld } from '../../client/dial.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
 import { clientFileSettings, clientProperties } from '../../config/client-properties.ts'
 import { ConfigError } from '../../config/config-error.ts'
-import { fileText } from '../../config/file-text.ts'
+import { fileText, lenientText, textReader } from '../../config/file-text.ts'
 import { jaasFileOf } from '../../config/jaas-file.ts'
 import { PropertiesError, parseProperties } from '../../config/properties.ts'
 import type { Terminal } from '../../env/terminal.ts'
@@ -75,9 +75,9 @@ export class ToolContext {
   }
 
   /** Reads a text file. Throws `ToolFailure`. */
-  textIn(path: string): string {
+  textIn(path: string, decode: (bytes: Buffer) => string = fileText): string {
     try {
-      return fileText(this.terminal.readFile(path))
+      return decode(this.terminal.readFile(path))
     } catch (error) {
       throw new ToolFailure(`cannot read ${path}: ${errorText(error)}`)
     }
@@ -91,7 +91,7 @@ export class ToolContext {
     const written = this.#parsed(path, clientFileSettings)
     const source = 'command line'
     const given = [...keyValues(words)].map(([key, value]) => ({ key, value, source }))
-    const read = (file: string) => fileText(this.terminal.readFile(file))
+    const read = textReader((file) => this.terminal.readFile(file))
     try {
       return clientProperties([...written, ...given], this.terminal.variables, read)
     } catch (error) {
@@ -113,7 +113,7 @@ export class ToolContext {
   ): Entry[] {
     if (path === undefined) return []
     try {
-      return parse(fileText(this.terminal.readFile(path)), path)
+      return parse(lenientText(this.terminal.readFile(path)), path)
     } catch (error) {
       const why = errorText(error)
       throw new UsageError(

@@ -40,7 +40,7 @@ export async function readInitFile(name: string, absolutePath: string): Promise<
   )
   const files = new ReadFiles()
   files.add(absolutePath, bytes)
-  const yaml = new YamlFile(name, fileText(bytes))
+  const yaml = new YamlFile(name, await failingAt(name, () => fileText(bytes)))
   // `FILE` has a kind for each field of the type.
   const given = (await failingAt(name, () => yaml.checked(FILE))) as FileFields
   const entryOf = <Fields extends { file?: string }>(fields: Fields, ...path: Path) => {

@@ -14,8 +14,6 @@ export interface CsvLayout extends CsvDialect {
   readonly headerLine: number
   /** The first text above the header that the user has not asked to skip. */
   readonly title: string | undefined
-  /** The line below the header, if there is a weak sign that this line is the real header. */
-  readonly otherHeaderLine?: number | undefined
 }
 
 /** The header is looked for in this many lines. */
@@ -26,7 +24,10 @@ const DELIMITERS = [',', ';', '\t', '|']
 const SEP_LINE = /^"?sep=([^\r\n])"?[,;\t ]*$/i
 /** Matches a number, a date or a time. */
 const NUMERIC = /^[-+]?\d[\d.,:/ TZ+-]*$/
-const YEAR = /\b(19|20)\d\d\b/
+/** Matches a year, a month or a day, which may be the name of a column. */
+const PERIOD = /^(19|20)\d\d([-/]\d\d){0,2}$/
+/** A title has at most this many lines in a row, unless they are comments or labelled details. */
+const MAX_TITLE_LINES = 5
 
 interface Reading {
   readonly delimiter: string
@@ -37,7 +38,6 @@ interface Reading {
   readonly fitsAll: boolean
   /** Why the header may be another line. */
   readonly doubt: string | undefined
-  readonly otherHeaderLine: number | undefined
 }
 
 /**
@@ -115,10 +115,11 @@ async function rowsIn(sample: string, dialect: CsvDialect, firstLine: number): P
 }
 
 function readingOf(
-  all: readonly CsvRow[],
+  parsed: readonly CsvRow[],
   delimiter: string,
   isHeaderFirst: boolean,
 ): Reading | undefined {
+  const all = withPeriodsAsNames(parsed)
   const rows = all.filter((row) => widthOf(row) > 0)
   const followsBlank = (row: CsvRow) => {
     const before = all[all.indexOf(row) - 1]
@@ -137,10 +138,80 @@ function readingOf(
     title: at > 0 ? rows[0]?.cells.find((cell) => cell.trim() !== '') : undefined,
     score: isSplit ? fitting.length : 0,
     fitsAll: isSplit && fitting.length > 1 && fitting.length === rows.length - at,
-    doubt: isHeaderFirst ? undefined : doubtAbout(rows, at, followsBlank),
-    otherHeaderLine:
-      !isHeaderFirst && isSplit && mayBeTitle(rows, at) ? rows[at + 1]?.line : undefined,
+    doubt: isHeaderFirst
+      ? undefined
+      : (doubtAboutSkipping(rows, at, followsBlank) ?? doubtAbout(rows, at, followsBlank, isSplit)),
   }
+}
+
+/**
+ * Makes names of the years in a header such as `land,2024,2025`, for the search only. The row is
+ * wider than all above it, its years rise or fall, and most values below them are no years.
+ */
+function withPeriodsAsNames(rows: readonly CsvRow[]): readonly CsvRow[] {
+  let widest = 0
+  return rows.map((row, at) => {
+    const isWider = widthOf(row) > widest
+    widest = Math.max(widest, widthOf(row))
+    const periods = row.cells.filter(isNumeric).map((cell) => cell.trim())
+    if (!isWider || periods.length < 2 || !periods.every((cell) => PERIOD.test(cell))) return row
+    const steps = periods
+      .slice(1)
+      .map((period, index) => period.localeCompare(periods[index] ?? ''))
+    const isOrdered = steps.every((step) => step !== 0 && step === steps[0])
+    // Two numbers that are far apart may well be prices.
+    const [first = 0, second = 0] = periods.map((period) => Number.parseInt(period, 10))
+    const isSeries = isOrdered && (periods.length > 2 || Math.abs(first - second) <= 10)
+    const below = rows
+      .slice(at + 1)
+      .flatMap(({ cells }) => cells.filter((_, column) => isNumeric(row.cells[column] ?? '')))
+      .filter((cell) => cell.trim() !== '')
+    const hasValues = 2 * below.filter((cell) => PERIOD.test(cell.trim())).length < below.length
+    if (!isSeries || !hasValues) return row
+    return { ...row, cells: row.cells.map((cell) => (isNumeric(cell) ? `${cell} name` : cell)) }
+  })
+}
+
+/** Returns why the text above the header may be the table itself, and the header its footer. */
+function doubtAboutSkipping(
+  rows: readonly CsvRow[],
+  at: number,
+  followsBlank: (row: CsvRow) => boolean,
+): string | undefined {
+  const header = rows[at]
+  if (header === undefined) return undefined
+  const blocks: CsvRow[][] = []
+  for (const row of rows.slice(0, at)) {
+    if (row.cells[0]?.startsWith('#')) continue
+    const block = blocks.at(-1)
+    const width = block?.[0] === undefined ? 0 : widthOf(block[0])
+    // Some programs put a blank line after each row.
+    const goesOn = followsBlank(row) ? width > 1 && widthOf(row) === width : widthOf(row) <= width
+    if (goesOn) block?.push(row)
+    else blocks.push([row])
+  }
+  const isLast = !rows.slice(at + 1).some(({ cells }) => cells.length >= widthOf(header))
+  const table = isLast && at > 1 ? rows[0] : blocks.find(mayBeTable)?.[0]
+  if (table === undefined) return undefined
+  return (
+    `line ${header.line} has more fields than the table that begins in line ${table.line}; remove it ` +
+    `if it is a footer, quote it if it is a value, or use --skip-lines ${header.line - 1} if it is the header`
+  )
+}
+
+/**
+ * Reports whether adjacent rows may be a header and its records, and not a title or details such as
+ * `Author,Ann`.
+ */
+function mayBeTable([head, ...below]: readonly CsvRow[]): boolean {
+  if (head === undefined || below.length === 0) return false
+  if (below.every(({ cells }) => isNumeric(cells[0] ?? ''))) return true
+  if (head.cells[0]?.trimEnd().endsWith(':')) return false
+  if (below.length >= MAX_TITLE_LINES) return true
+  const alike = below.filter((row) => widthOf(row) === widthOf(head) && !isProse(row))
+  if (widthOf(head) !== 2) return widthOf(head) > 2 && alike.length > 0
+  // The values of details are of mixed kinds, and those of a column of one.
+  return alike.length > 1 && new Set(alike.map(({ cells }) => isNumeric(cells[1] ?? ''))).size === 1
 }
 
 /**
@@ -171,6 +242,7 @@ function doubtAbout(
   rows: readonly CsvRow[],
   at: number,
   followsBlank: (row: CsvRow) => boolean,
+  isSplit: boolean,
 ): string | undefined {
   const [header, ...below] = rows.slice(at)
   if (header === undefined) return undefined
@@ -198,9 +270,8 @@ function doubtAbout(
     isNames(first) &&
     second !== undefined &&
     !followsBlank(second)
-  const isDated = isProse(header) && YEAR.test(header.cells.join()) && mayBeTitle(rows, at)
   const later =
-    isUnderTitle || isDated
+    isUnderTitle || (isSplit && mayBeTitle(rows, at))
       ? first
       : below.find((row, index) => followsBlank(row) && headsNumbers(rows, at + 1 + index))
   const other = isList ? rows[0] : later
@@ -215,7 +286,7 @@ function doubtAbout(
 /**
  * Reports whether this row may be a title above the real header: the next row has only names, and
  * either has numbers below it, or lacks the spaces that this row has after its delimiters. A first
- * record may look the same, so this is only a hint.
+ * record may look the same.
  */
 function mayBeTitle(rows: readonly CsvRow[], at: number): boolean {
   const [row, next] = rows.slice(at)

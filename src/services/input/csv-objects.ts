@@ -12,6 +12,8 @@ export interface CsvOptions extends CsvHints {
   readonly numbers: readonly string[]
   /** Whether those numbers are written like 1.234,5. */
   readonly hasDecimalComma: boolean
+  /** Whether they are written like 1,234.5, which a column may also show by itself. */
+  readonly hasDecimalPoint: boolean
   /** Whether a row may end before the last column. */
   readonly padsRows: boolean
   /** Tells the user of lines that are left out, or may not be meant as records. */
@@ -22,6 +24,7 @@ export interface CsvOptions extends CsvHints {
 const MAX_SAMPLE_LENGTH = 1024 * 1024
 const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
 const WITH_DECIMAL_COMMA = /^-?(\d+|[1-9]\d{0,2}([. \u00a0\u202f]\d{3})+)(,\d+)?([eE][-+]?\d+)?$/
+const WITH_THOUSANDS = /^-?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$/
 const TOTAL = /^\s*((grand |sub)?totals?|sum(me)?|gesamt):?\s*$/i
 
 /** Returns each row below the header as a JSON object. Throws `UnreadableInput`. */
@@ -36,14 +39,9 @@ export async function* csvObjects(
     return breaks > SAMPLE_LINES + (options.skipLines ?? 0) || length > MAX_SAMPLE_LENGTH
   })
   const layout = await csvLayout(head.join('').split(/\r\n?|\n/), options)
-  const { headerLine, title, otherHeaderLine } = layout
+  const { headerLine, title } = layout
   if (title !== undefined) {
     options.note(`the header is line ${headerLine}; skipped what is above it: ${shown(title)}`)
-  }
-  if (otherHeaderLine !== undefined) {
-    options.note(
-      `line ${headerLine} is taken for the header; if it is a title, use --skip-lines ${otherHeaderLine - 1}`,
-    )
   }
   const table = new Table(options)
   for await (const rows of csvRows(afterLines(chunks, headerLine - 1), layout, headerLine)) {
@@ -81,6 +79,8 @@ class Table {
   #last: CsvRow | undefined
   #repeatedHeaders = 0
   #hasNotedComma = false
+  /** The columns that have had a number which cannot be read with a decimal comma. */
+  readonly #withPoint = new Set<string>()
 
   constructor(options: CsvOptions) {
     this.#options = options
@@ -169,14 +169,21 @@ class Table {
   #numberOf(cell: string, name: string, line: number): string {
     const text = cell.trim()
     if (text === '') return 'null'
-    const { hasDecimalComma } = this.#options
+    const { hasDecimalComma, hasDecimalPoint } = this.#options
     const fitsComma = WITH_DECIMAL_COMMA.test(text)
-    const number = hasDecimalComma ? text.replace(/[.\s]/g, '').replace(',', '.') : text
-    if (JSON_NUMBER.test(number) && (fitsComma || !hasDecimalComma)) return number
+    const isGrouped = WITH_THOUSANDS.test(text)
+    if (hasDecimalComma) {
+      const number = text.replace(/[.\s]/g, '').replace(',', '.')
+      if (fitsComma && JSON_NUMBER.test(number)) return number
+    } else if (JSON_NUMBER.test(text) || isGrouped) {
+      if (!fitsComma) this.#withPoint.add(name)
+      if (!isGrouped) return text
+      if (hasDecimalPoint || this.#withPoint.has(name)) return text.replaceAll(',', '')
+    }
     const example = hasDecimalComma ? '-1.234,5' : '-1234.5'
     const hint =
       fitsComma && text.includes(',') && !hasDecimalComma
-        ? '; if that is a decimal comma, use --decimal-comma'
+        ? `; if that is a decimal comma, use --decimal-comma${isGrouped ? ', else --decimal-point' : ''}`
         : ''
     throw new UnreadableInput(
       `line ${line} has ${shown(cell)} in the column ${shown(name)}, which is not a number like ${example}${hint}`,

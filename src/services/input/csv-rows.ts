@@ -21,8 +21,7 @@ export interface CsvDialect {
 const MAX_ROW_MIB = 16
 
 /**
- * Returns all rows, also blank ones. A line break in a field is LF, whatever the file has. Throws
- * `UnreadableInput`, after the rows before the fault.
+ * Returns all rows, also blank ones. Throws `UnreadableInput`, after the rows before the fault.
  */
 export async function* csvRows(
   chunks: AsyncIterable<string> | Iterable<string>,
@@ -94,14 +93,12 @@ class RowParser {
 
   #take(record: readonly string[], raw: string): void {
     const line = this.#line
-    let cells = record
     if (raw.includes('"')) {
       if (record.some((cell) => isMisquoted(cell, raw))) throw this.#unclosed()
-      cells = record.map((cell) => cell.replace(/\r\n?/g, '\n'))
-      for (const cell of cells) this.#line += lineBreaksIn(cell)
+      for (const cell of record) this.#line += lineBreaksIn(cell)
     }
     this.#line++
-    this.#rows.push({ cells, line })
+    this.#rows.push({ cells: record, line })
   }
 
   #fail(error: Error): void {

@@ -1,18 +1,15 @@
-import { isUtf8 } from 'node:buffer'
+import { Decoding, decoderFor, markedEncoding, UndecodableText } from '../../config/file-text.ts'
 import { InvalidOption, UnreadableInput } from './input-error.ts'
 import { peek } from './peek.ts'
-import { lineBreaksIn } from './text.ts'
 
 /** The name for input that is taken byte for byte, whatever it begins with. */
 export const BINARY = 'binary'
 
 const HEAD_BYTES = 4096
 const LF = 0x0a
-const MARKS = [
-  ['utf-8', Buffer.of(0xef, 0xbb, 0xbf)],
-  ['utf-16le', Buffer.of(0xff, 0xfe)],
-  ['utf-16be', Buffer.of(0xfe, 0xff)],
-] as const
+const NOTHING = Buffer.alloc(0)
+/** Matches the end of a line of UTF-16 in either byte order, read as Latin-1. */
+const WIDE_LINE_END = /[ -~]\0[ -~]\0(\r\0)?\n/
 
 /** Files that are no text, by their first bytes in hex. */
 const SIGNATURES: readonly (readonly [RegExp, string])[] = [
@@ -31,7 +28,7 @@ const SIGNATURES: readonly (readonly [RegExp, string])[] = [
 export function encodingNamed(label: string): string {
   if (label === BINARY) return label
   try {
-    return new TextDecoder(label).encoding
+    return decoderFor(NOTHING, label).encoding
   } catch {
     throw new InvalidOption(
       `unknown encoding "${label}"; use one such as utf-8, utf-16le, windows-1252 or shift_jis`,
@@ -42,14 +39,12 @@ export function encodingNamed(label: string): string {
 export interface Encoded {
   /** Undefined if neither the input nor the user has named one. */
   readonly encoding: string | undefined
-  /** The input's bytes, without the byte order mark. */
   readonly chunks: AsyncIterable<Buffer>
 }
 
 /**
- * Finds the encoding from the first line, and waits for no more than that. Where the input
- * `mayBeBinary`, a byte order mark counts only in front of text. Throws `UnreadableInput` for a
- * file of a known kind that is not text.
+ * Looks at the first line for a byte order mark, and waits for no more than that. Throws
+ * `UnreadableInput` for a file of a known kind that is not text.
  */
 export async function detectEncoding(
   source: AsyncIterable<Buffer>,
@@ -69,87 +64,26 @@ export async function detectEncoding(
   // Input without a line break may be one compressed or binary value, which is allowed.
   const isOneRecord = mayBeBinary && isWhole && !bytes.includes(LF) && !start.startsWith('504b')
   if (kind !== undefined && !isOneRecord) throw new UnreadableInput(`the input ${kind}${asBytes}`)
-  for (const [encoding, mark] of MARKS) {
-    if (!bytes.subarray(0, mark.length).equals(mark)) continue
-    const isSure = !mayBeBinary || named !== undefined
-    if (isSure || isText(bytes.subarray(mark.length), encoding)) {
-      return { encoding, chunks: skipping(mark.length, chunks) }
-    }
-  }
-  const unmarked = named === undefined ? unmarkedUtf16(bytes, mayBeBinary) : undefined
-  if (unmarked !== undefined && mayBeBinary) {
+  const encoding = markedEncoding(bytes) ?? named
+  // Unmarked UTF-16 is often valid as UTF-8, so the decoder would not refuse it.
+  const line = bytes.toString('latin1', 0, bytes.indexOf(LF) + 1 || HEAD_BYTES)
+  if (encoding === undefined && (mayBeBinary ? WIDE_LINE_END.test(line) : line.includes('\0'))) {
     throw new UnreadableInput(
-      `the input looks like UTF-16 without a byte order mark; --encoding ${unmarked} converts it${asBytes}`,
+      `the input has zero bytes in line 1, like UTF-16 without a byte order mark; save it as UTF-8${asBytes}`,
     )
   }
-  return { encoding: named ?? unmarked, chunks }
-}
-
-function isText(bytes: Buffer, encoding: string): boolean {
-  if (encoding === 'utf-8')
-    return !bytes.includes(LF) || isUtf8(bytes.subarray(0, bytes.indexOf(LF)))
-  const text = utf16Head(bytes, encoding)
-  // ANSI colour sequences count as text, since a log may have them.
-  const isPrintable = !/[^\P{Cc}\t\r\n]|\ufffd/u.test(text.replaceAll('\x1b[', ''))
-  return bytes.length === 0 || (isPrintable && /[\t-~]/.test(text))
-}
-
-function utf16Head(bytes: Buffer, encoding: string): string {
-  return new TextDecoder(encoding).decode(bytes.subarray(0, HEAD_BYTES), { stream: true })
-}
-
-/** Detects UTF-16 without a byte order mark: every other byte of ASCII characters is zero. */
-function unmarkedUtf16(bytes: Buffer, needsLine: boolean): string | undefined {
-  if (!bytes.includes(0)) return undefined
-  return ['utf-16le', 'utf-16be'].find((encoding) => {
-    const text = utf16Head(bytes, encoding)
-    const isMostlyAscii = text.replace(/[^\t-~]/g, '').length * 2 > text.length
-    return isMostlyAscii && isText(bytes, encoding) && (!needsLine || /[ -~]{2}\r?\n/.test(text))
-  })
-}
-
-async function* skipping(count: number, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let left = count
-  for await (const chunk of chunks) {
-    if (chunk.length > left) yield chunk.subarray(left)
-    left = Math.max(0, left - chunk.length)
-  }
+  return { encoding, chunks }
 }
 
 /** Decodes the input. Throws `UnreadableInput` at invalid bytes, after the lines before them. */
-export async function* textOf({ encoding = 'utf-8', chunks }: Encoded): AsyncGenerator<string> {
-  const strict = new TextDecoder(encoding, { fatal: true, ignoreBOM: true })
-  // A strict decoder does not say where it failed, so suspect chunks are decoded line by line.
-  const lenient = new TextDecoder(encoding, { ignoreBOM: true })
-  let line = 1
-  let endsInReturn = false
-  const decoded = (bytes?: Buffer): string => {
-    try {
-      const text = strict.decode(bytes, { stream: bytes !== undefined })
-      line += lineBreaksIn(text) - Number(endsInReturn && text.startsWith('\n'))
-      if (text !== '') endsInReturn = text.endsWith('\r')
-      return text
-    } catch {
-      throw new UnreadableInput(
-        `line ${line} is not valid ${encoding.toUpperCase()}; save the file as UTF-8, or name its ` +
-          'encoding, such as --encoding windows-1252',
-      )
-    }
+export async function* textOf({ encoding, chunks }: Encoded): AsyncGenerator<string> {
+  const decoding = new Decoding(NOTHING, encoding)
+  try {
+    for await (const chunk of chunks) yield* decoding.textsOf(chunk)
+    yield decoding.end()
+  } catch (error) {
+    if (!(error instanceof UndecodableText)) throw error
+    const other = 'or name its encoding, such as --encoding windows-1252'
+    throw new UnreadableInput(`${error.message}, ${other}`)
   }
-  for await (const chunk of chunks) {
-    const isSuspect = lenient.decode(chunk, { stream: true }).includes('\ufffd')
-    const pieces = isSuspect ? byLine(chunk, encoding === 'utf-16le' ? 2 : 1) : [chunk]
-    for (const piece of pieces) yield decoded(piece)
-  }
-  yield decoded()
-}
-
-function* byLine(chunk: Buffer, lineBreakBytes: number): Generator<Buffer> {
-  let start = 0
-  for (let at = 0; at < chunk.length; at++) {
-    if (chunk[at] !== LF && chunk[at] !== 0x0d) continue
-    yield chunk.subarray(start, at + lineBreakBytes)
-    start = at + lineBreakBytes
-  }
-  yield chunk.subarray(start)
 }

@@ -39,6 +39,7 @@ export const inputOptionTable = {
   'skip-lines': { argument: 'N', doc: 'CSV: the number of lines above the header' },
   numbers: { argument: 'NAME,…', doc: 'CSV: these columns are JSON numbers, not strings' },
   'decimal-comma': { doc: 'CSV: the columns of --numbers are written like 1.234,5' },
+  'decimal-point': { doc: 'CSV: in the columns of --numbers, 1,234 is a whole number' },
   'literal-quotes': { doc: 'CSV: quotes are part of the text, and enclose nothing' },
   'pad-rows': { doc: 'CSV: fields that are missing at the end of a row are empty' },
 } as const
@@ -68,9 +69,11 @@ export function inputOptionsOf(
     throw new InvalidOption(`--encoding binary cannot be used with ${beside}`)
   else if (!options.has('json')) refuse(['key-separator'], beside)
   if (options.has('json')) refuse(['key-field'], '--json')
-  if (options.has('decimal-comma') && !options.has('numbers')) {
-    throw new InvalidOption('--decimal-comma needs --numbers, with the names of the columns')
+  const decimal = ['decimal-comma', 'decimal-point'].find((name) => options.has(name))
+  if (decimal !== undefined && !options.has('numbers')) {
+    throw new InvalidOption(`--${decimal} needs --numbers, with the names of the columns`)
   }
+  if (decimal === 'decimal-comma') refuse(['decimal-point'], '--decimal-comma')
   if (options.has('value')) {
     refuse([...CSV_OPTIONS, 'format', 'encoding'], '--value')
     if (path !== undefined) throw new InvalidOption('a file cannot be used with --value')
@@ -89,6 +92,7 @@ export function inputOptionsOf(
       numbers: options.all('numbers').flatMap((names) => names.split(',')),
       padsRows: options.has('pad-rows'),
       hasDecimalComma: options.has('decimal-comma'),
+      hasDecimalPoint: options.has('decimal-point'),
     },
     note,
   }

@@ -105,28 +105,37 @@ export function singleRecord(text: string, options: InputOptions, line = 1): Inp
 
 async function* lineRecords(encoded: Encoded, options: InputOptions): AsyncGenerator<Records> {
   const isBinary = options.encoding === BINARY
-  const isConverted = (encoded.encoding ?? 'utf-8') !== 'utf-8'
+  const isConverted = encoded.encoding !== undefined
   const parse = lineParser(options)
   const separator = options.keySeparator
   let line = 0
-  let hasReturns = false
   function* records(lines: readonly string[]): Generator<InputRecord> {
     for (const text of lines) {
       line++
-      hasReturns = line === 1 && !isBinary && /[ -~]\r[ -~]/.test(text) && !text.includes('\0')
       // With a key separator, a blank line is not a record.
       const isBlank = separator !== undefined && /^[ \t]*$/.test(text) && !text.includes(separator)
       if (!isBlank) yield { ...parse(text, line), line }
     }
   }
-  for await (const lines of linesOf(isConverted ? inUtf8(encoded) : encoded.chunks, isBinary)) {
+  let hasLineFeed = false
+  async function* chunks(): AsyncGenerator<Buffer> {
+    for await (const chunk of isConverted ? inUtf8(encoded) : encoded.chunks) {
+      hasLineFeed ||= chunk.includes('\n')
+      yield chunk
+    }
+  }
+  for await (const lines of linesOf(chunks(), isBinary)) {
+    const [first = ''] = lines
+    if (!hasLineFeed && !isBinary && /[ -~]\r[ -~]/.test(first) && !first.includes('\0')) {
+      throw new UnreadableInput(
+        `the lines of the input end with CR alone; save it with LF or CRLF, or send it as one record with --encoding ${BINARY}`,
+      )
+    }
     if (line === 0 && !options.isFormatNamed && !isBinary) {
       refuseArrayAsLines(`${lines.slice(0, 2).join('\n')}\n`)
     }
     yield records(lines)
   }
-  if (hasReturns)
-    options.note('the input is one record: CR alone ends no line, only LF and CRLF do')
 }
 
 async function* inUtf8(encoded: Encoded): AsyncGenerator<Buffer> {

@@ -1,7 +1,7 @@
 import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
-import { fileText } from '../../config/file-text.ts'
+import { lenientText } from '../../config/file-text.ts'
 import { readConfigFile } from '../../env/node/disk/config-file.ts'
 import { readPem, trustedOf } from '../../security/key-store.ts'
 
@@ -11,7 +11,7 @@ export function trustedIn(config: BrokerConfig): string | undefined {
   const path = config.get(key)
   if (path === null) return undefined
   try {
-    return trustedOf(readPem(fileText(readConfigFile(path)), null))
+    return trustedOf(readPem(lenientText(readConfigFile(path)), null))
   } catch (error) {
     throw new ConfigError(key, path, `cannot be used: ${errorText(error)}`, config.sourceOf(key))
   }

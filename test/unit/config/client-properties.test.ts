@@ -46,7 +46,6 @@ describe('a file of settings', () => {
     ['UTF-8 with a byte order mark', Buffer.from(`\uFEFF${text}`)],
     ['UTF-16LE', utf16()],
     ['UTF-16BE', utf16().swap16()],
-    ['Latin-1', Buffer.from(text, 'latin1')],
   ])('may be saved as %s', (_, bytes) => {
     expect(fileText(bytes)).toBe(text)
   })

@@ -101,9 +101,19 @@ describe('bodies', () => {
   it('are the same text however Windows has saved them', async () => {
     const { post, stored } = await open()
     const utf16 = () => Buffer.from('\ufeffnä', 'utf16le')
-    const bodies = ['nä', '\ufeffnä', utf16(), utf16().swap16(), Buffer.from('nä', 'latin1')]
+    const bodies = ['nä', '\ufeffnä', utf16(), utf16().swap16()]
     for (const body of bodies) await post({}, body)
     expect(stored).toEqual(bodies.map(() => 'nä'))
+  })
+
+  it('are refused in another encoding, unless they name it', async () => {
+    const { post, stored } = await open()
+    const body = Buffer.from('5 \x80', 'latin1')
+    const statusAs = async (type: string) => (await post({ 'content-type': type }, body)).status
+    expect(await statusAs('text/plain')).toBe(400)
+    expect(await statusAs('text/plain; charset=nothing')).toBe(415)
+    expect(await statusAs('text/plain; charset=windows-1252')).toBe(201)
+    expect(stored).toEqual(['5 €'])
   })
 })
 

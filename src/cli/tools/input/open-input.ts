@@ -1,5 +1,7 @@
 import { errorText } from '../../../base/error-text.ts'
+import { fileText } from '../../../config/file-text.ts'
 import type { Input, Terminal } from '../../../env/terminal.ts'
+import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
 const REASONS: ReadonlyMap<unknown, string> = new Map([
@@ -44,4 +46,18 @@ export function openInput(terminal: Terminal, path: string | undefined): Input {
     throw new ToolFailure('stopped before the end of the input')
   }
   return { sizeBytes: input.sizeBytes, chunks: chunks() }
+}
+
+/** Reads the whole text of a file, or of standard input for `-`. Rejects with `ToolFailure`. */
+export async function textIn(
+  path: string,
+  context: ToolContext,
+  decode: (bytes: Buffer) => string = fileText,
+): Promise<string> {
+  if (path !== '-') return context.textIn(path, decode)
+  try {
+    return decode(Buffer.concat(await Array.fromAsync(context.terminal.input())))
+  } catch (error) {
+    throw new ToolFailure(`cannot read standard input: ${errorText(error)}`)
+  }
 }

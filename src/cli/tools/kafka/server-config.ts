@@ -9,7 +9,7 @@ import { BrokerConfig } from '../../../config/broker-config.ts'
 import { ConfigError } from '../../../config/config-error.ts'
 import { withProvidedValues } from '../../../config/config-providers.ts'
 import { environmentSettings } from '../../../config/environment.ts'
-import { fileText } from '../../../config/file-text.ts'
+import { lenientText, textReader } from '../../../config/file-text.ts'
 import { PropertiesError } from '../../../config/properties.ts'
 import { fileSettings, withOldNames } from '../../../config/settings.ts'
 import type { Disk } from '../../../env/env.ts'
@@ -21,10 +21,10 @@ import { ToolFailure } from '../tool-failure.ts'
  * of it.
  */
 export function serverConfig(path: string, { terminal }: ToolContext): BrokerConfig {
-  const read = (file: string) => fileText(terminal.readFile(file))
+  const read = textReader((file) => terminal.readFile(file))
   try {
     const { settings } = environmentSettings(terminal.variables, read)
-    const written = [...fileSettings(read(path), path), ...settings]
+    const written = [...fileSettings(read(path, lenientText), path), ...settings]
     return new BrokerConfig(withOldNames(withProvidedValues(written, terminal.variables, read)))
   } catch (error) {
     if (!(error instanceof Error)) throw error

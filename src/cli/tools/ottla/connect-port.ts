@@ -1,5 +1,6 @@
 /** Where the port of `ottla connect` listens, and who may use it. */
 
+import { lenientText } from '../../../config/file-text.ts'
 import { PropertiesError, parseProperties } from '../../../config/properties.ts'
 import type { Standalone } from '../../../launch/standalone.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
@@ -41,7 +42,7 @@ export function portOf(
 /** Reads users from a file in the format of Kafka Connect's `PropertyFileLoginModule`. */
 function usersIn(path: string, context: ToolContext): Map<string, string> {
   try {
-    const lines = parseProperties(context.textIn(path))
+    const lines = parseProperties(context.textIn(path, lenientText))
     const wrong = lines.find(({ key, value }) => !/^[\w.@+-]+$/.test(key) || value.trim() === '')
     if (wrong !== undefined) throw new PropertiesError(`line ${wrong.line} is not NAME=PASSWORD`)
     const quoted = lines.find(({ value }) => /^(["']).*\1\s*$/.test(value))

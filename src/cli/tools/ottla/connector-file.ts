@@ -1,11 +1,12 @@
 import { basename } from 'node:path'
 import { isExactObject, member, parseExactJson } from '../../../base/json/exact-json.ts'
 import { HIDDEN } from '../../../base/secrets.ts'
-import { fileText } from '../../../config/file-text.ts'
+import { fileText, lenientText } from '../../../config/file-text.ts'
 import { PropertiesError, parseProperties } from '../../../config/properties.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import { ConfigShapeError, configIn } from '../../../services/connect/rest/config-json.ts'
 import type { ToolContext } from '../context.ts'
+import { textIn } from '../input/open-input.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
 export interface ConnectorFile {
@@ -20,17 +21,17 @@ export interface ConnectorFile {
 const MAX_LENGTH = 1024 * 1024
 const OF_WORKERS = /^(bootstrap\.servers|plugin\.path|(offset|config|status)\.storage\..*)$/
 
-/** `-` is standard input. Throws `ToolFailure`. */
-export async function textIn(path: string, context: ToolContext): Promise<string> {
-  if (path !== '-') return context.textIn(path)
-  const chunks: Buffer[] = []
-  for await (const chunk of context.terminal.input()) chunks.push(chunk)
-  return fileText(Buffer.concat(chunks))
-}
-
 /** Reads JSON, flat or as `{name, config}`, or properties. Throws `ToolFailure`. */
 export async function readConnectorFile(path: string, context: ToolContext) {
-  return connectorIn(await textIn(path, context), path)
+  const decode = (bytes: Buffer) => {
+    const text = lenientText(bytes)
+    return isJson(text, path) ? fileText(bytes) : text
+  }
+  return connectorIn(await textIn(path, context, decode), path)
+}
+
+function isJson(text: string, path: string): boolean {
+  return /^\s*([{[]|\/[/*])/.test(text) || /\.json$/i.test(path)
 }
 
 export function connectorIn(text: string, path: string): ConnectorFile {
@@ -41,8 +42,7 @@ export function connectorIn(text: string, path: string): ConnectorFile {
   if (text.includes('\0')) throw refusal('is not UTF-8 text; expected JSON or properties')
   let file: Omit<ConnectorFile, 'source'>
   try {
-    const isJson = /^\s*([{[]|\/[/*])/.test(text) || /\.json$/i.test(path)
-    file = isJson ? inJson(text) : inProperties(text)
+    file = isJson(text, path) ? inJson(text) : inProperties(text)
   } catch (error) {
     const isExpected = [SyntaxError, ConfigShapeError, PropertiesError].some(
       (kind) => error instanceof kind,

@@ -10,11 +10,11 @@ import type {
 import { ottla } from '../../../services/notices/notice.ts'
 import type { OptionTable } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
+import { textIn } from '../input/open-input.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { ClientCommand, Command } from './command.ts'
 import { type ConnectApi, connectApi, Refused, serviceOption } from './connector-calls.ts'
 import { create, type Run, update, validate } from './connector-changes.ts'
-import { textIn } from './connector-file.ts'
 import {
   descriptionOutput,
   keysOutput,

@@ -2,12 +2,12 @@ import { ErrorCode } from '#protocol'
 import { AT_LINE } from '../../../base/known-phrases.ts'
 import { withoutSecretOptions } from '../../../base/secrets.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { fileText } from '../../../config/file-text.ts'
 import { callGateway } from '../../../embed/contract/gateway-call.ts'
 import type { QueryData } from '../../../services/sql/data.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
+import { textIn } from '../input/open-input.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { ClientCommand, Command } from './command.ts'
 import { accessOf, failureOf, findService, type Wanted } from './find-service.ts'
@@ -140,7 +140,7 @@ async function sendScript(
   if (options.has('file') === (word !== undefined)) {
     throw new UsageError(`expected a name and a script, as in: ottla query ${verb} NAME -f FILE`)
   }
-  const sql = path === undefined ? word : await scriptIn(path, context)
+  const sql = path === undefined ? word : await textIn(path, context)
   const call = await callerOf(client, options, context)
   type Answer = QueryData & { isNew: boolean; isReplaced?: boolean }
   return call<Answer>('PUT', '', { sql, replace: verb === 'replace' }).catch((error) => {
@@ -168,13 +168,6 @@ async function create(client: KafkaClient, options: ParsedOptions, context: Tool
     context.complain(`ottla: there is no topic ${topic} yet; the query waits for it`)
   }
   return done(`created ${name}: ${query.reads.join(', ')} to ${query.writes.join(', ')}`, query)
-}
-
-async function scriptIn(path: string, context: ToolContext): Promise<string> {
-  if (path !== '-') return context.textIn(path)
-  const chunks: Buffer[] = []
-  for await (const chunk of context.terminal.input()) chunks.push(chunk)
-  return fileText(Buffer.concat(chunks))
 }
 
 /** Returns the missing topics, or none if no broker answers, as may happen with `--service`. */

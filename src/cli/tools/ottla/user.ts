@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { alterScramUser, scramUsers } from '../../../client/users.ts'
+import { fileText } from '../../../config/file-text.ts'
 import type { ScramMechanism } from '../../../security/sasl/scram.ts'
 import { linesOf } from '../../../services/input/lines.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
@@ -129,7 +130,12 @@ async function setPassword(
 
 async function firstLine({ terminal }: ToolContext): Promise<string> {
   for await (const [line = ''] of linesOf(terminal.input())) {
-    if (line !== '') return Buffer.from(line, 'latin1').toString('utf8')
+    if (line === '') continue
+    try {
+      return fileText(Buffer.from(line, 'latin1'))
+    } catch {
+      throw new UsageError('the password on standard input is not valid UTF-8')
+    }
   }
   throw new UsageError('a password is needed, as --password or on standard input')
 }

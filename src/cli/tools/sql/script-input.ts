@@ -6,11 +6,11 @@ import { MAX_SQL_CHARACTERS } from '../../../services/sql/engine/normalized-sql.
 import { ToolFailure } from '../tool-failure.ts'
 import type { Script } from './failure.ts'
 
-/** Reads a file, or else standard input, however it was saved. Rejects with `ToolFailure`. */
+/** Reads a file, or else standard input, as text. Rejects with `ToolFailure`. */
 export async function readScript(terminal: Terminal, path: string | undefined): Promise<Script> {
   const file = path === '-' ? undefined : path
   try {
-    const { encoding, chunks } = await detectEncoding(terminal.open(file).chunks, undefined, false)
+    const { chunks } = await detectEncoding(terminal.open(file).chunks, undefined, false)
     const parts: Buffer[] = []
     let sizeBytes = 0
     for await (const chunk of chunks) {
@@ -20,9 +20,7 @@ export async function readScript(terminal: Terminal, path: string | undefined): 
         throw new Error(`it has more than ${MAX_SQL_CHARACTERS} characters, the limit`)
       }
     }
-    const bytes = Buffer.concat(parts)
-    const text = encoding === undefined ? fileText(bytes) : new TextDecoder(encoding).decode(bytes)
-    return { text, file }
+    return { text: fileText(Buffer.concat(parts)), file }
   } catch (error) {
     const reason = errorText(error).replace(/^the input /, 'it ')
     throw new ToolFailure(`cannot read ${file ?? 'standard input'}: ${reason}`)

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { connectorIn } from '../../../../src/cli/tools/ottla/connector-file.ts'
+import type { ToolContext } from '../../../../src/cli/tools/context.ts'
+import { connectorIn, readConnectorFile } from '../../../../src/cli/tools/ottla/connector-file.ts'
 import { Changes, outcomeOf } from '../../../../src/cli/tools/ottla/connector-watch.ts'
 import type { ProgressData } from '../../../../src/services/connect/rest/data.ts'
 import type { State } from '../../../../src/services/connect/runtime/states.ts'
@@ -16,6 +17,18 @@ describe('the file of a connector', () => {
   ])('is read from %s', (path, text) => {
     const config = { name: 'shop', 'connector.class': 'C', id, on: 'true' }
     expect(connectorIn(text, path).config).toEqual(config)
+  })
+
+  it('may have a byte that is not UTF-8 only in a comment of properties', async () => {
+    const read = (text: string) => {
+      const terminal = { input: () => [Buffer.from(text, 'latin1')] }
+      return readConnectorFile('-', { terminal } as unknown as ToolContext)
+    }
+    const { config } = await read('# 5 \x80\nconnector.class=K\xc3\xb6ln')
+    expect(config).toEqual({ 'connector.class': 'Köln' })
+    for (const text of ['{"name":\n"5 \x80"}', 'connector.class=C\nname=5 \x80']) {
+      await expect(read(text)).rejects.toThrow('standard input: line 2 is not valid UTF-8')
+    }
   })
 
   it.each([

@@ -83,8 +83,11 @@ describe('the sample files', () => {
     'in UTF-16, big-endian': (text) => utf16(`\ufeff${text}`).swap16(),
   }
 
-  describe.each(samples)('%s', (name, options, key, values) => {
-    it.each(Object.entries(savings))('%s, in chunks of any size', async (_, save) => {
+  describe.each(samples)('%s', (name, options, key, plain) => {
+    it.each(Object.entries(savings))('%s, in chunks of any size', async (how, save) => {
+      // A line break inside quotes stays as it is.
+      const hasReturns = /CRLF|UTF-16$/.test(how)
+      const values = plain.map((text) => (hasReturns ? text.replace('\\n', '\\r\\n') : text))
       const whole = await read(`${name} ${options}`, save(sample(name)))
       expect(whole).toMatchObject({ values, failure: undefined, notes: [] })
       expect(whole.records[0]?.key).toBe(key)
@@ -152,18 +155,60 @@ describe('tables', () => {
   })
 
   it.each([
-    ['name, city\nAnn,Rome\n', '{"name":"Ann","city":"Rome"}', true],
-    ['name,age\nAnn,none\nBob,5\n', '{"name":"Ann","age":"none"}', true],
-    ['name, city\nAnn, Rome\n', '{"name":"Ann","city":"Rome"}', false],
-    ['name, sales 2026\nAnn,5\n', '{"name":"Ann","sales 2026":"5"}', false],
-  ])(
-    'keep a first line that may be the header, and tell of doubt: %j',
-    async (text, first, isTold) => {
-      const { values, notes } = await read('t.csv', text)
-      const note = 'line 1 is taken for the header; if it is a title, use --skip-lines 1'
-      expect([values[0], notes]).toEqual([first, isTold ? [note] : []])
-    },
-  )
+    ['name, city\nAnn, Rome\n', '{"name":"Ann","city":"Rome"}'],
+    ['name, sales 2026\nAnn,5\n', '{"name":"Ann","sales 2026":"5"}'],
+    ['land,2024,2025\nx,3,4\n', '{"land":"x","2024":"3","2025":"4"}'],
+    ['Sales\n\n2025-03;2025-02;2025-01\n1;2;3\n', '{"2025-03":"1","2025-02":"2","2025-01":"3"}'],
+    ['name,a,b\nx,2001,2002\ny,5,6\n', '{"name":"x","a":"2001","b":"2002"}'],
+    ['Shop;Acme\nBy;Ann\nYear;2026\n\na;b;c\nx;y;z\n', '{"a":"x","b":"y","c":"z"}'],
+    ['Shop:;Acme\nBy:;Ann\nFor:;Bob\n\na;b;c\nx;y;z\n', '{"a":"x","b":"y","c":"z"}'],
+    [`${'# a note\n'.repeat(20)}a,b\nx,y\n`, '{"a":"x","b":"y"}'],
+  ])('have their header found: %j', async (text, first) => {
+    expect((await read('t.csv', text)).values[0]).toBe(first)
+  })
+
+  it.each([
+    'Ann,1990,1995\nBob,1985,1991\n',
+    'tea,1950,2000\ncake,3,4\n',
+    'x,2001,2003,2002\ny,1,2,3\n',
+  ])('do not have a record with years as their header: %j', async (text) => {
+    expect((await read('t.csv', text)).failure).toContain('line 1 does not look like a header')
+  })
+
+  it.each([
+    ['id,city\n1,Oslo\n2,Rome\n3,Bern\n\nBy Shop, all rights reserved, do not share\n', 6],
+    ['name,city\nAnn,Oslo\n\nBy Shop, all rights, reserved\n', 4],
+    ['name,city\nAnn,Oslo\nBob,Rome\n\nname,a,b\nx,y,z\n', 5],
+    ['name,city\n\nAnn,Oslo\n\nBob,Rome\n\nname,a,b\n\nx,y,z\n', 7],
+    ['id,city\n1,Oslo\n\nname,a,b\nx,y,z\n', 4],
+    ['a,b,c\nx,y,z\n\nd,e,f,g\nw,x,y,z\n', 4],
+    ['name\nAnn\nDoe,Jane\n', 3],
+    ['name\nAnn\nBob\nCid\nDan\nEve\nDoe,Jane\nRoe,Kim\n', 7],
+  ])('are not skipped as the title of a wider line: %j', async (text, line) => {
+    expect(await read('t.csv', text)).toMatchObject({
+      values: [],
+      failure: expect.stringContaining(
+        `line ${line} has more fields than the table that begins in line 1`,
+      ),
+    })
+  })
+
+  it('have commas between thousands, where they cannot be decimal commas', async () => {
+    const numbers = async (options: string, ...cells: string[]) => {
+      const text = ['a;n', ...cells.map((cell) => `x;${cell}`)].join('\n')
+      const { values, failure } = await read(`t.csv --numbers n${options}`, text)
+      return failure ?? values.map((value) => value?.slice('{"a":"x","n":'.length, -1))
+    }
+    expect(await numbers('', '1,234.50', '-1,234,567', '2,000')).toEqual([
+      '1234.50',
+      '-1234567',
+      '2000',
+    ])
+    expect(await numbers('', '1.250', '2,000')).toContain('--decimal-comma, else --decimal-point')
+    expect(await numbers(' --decimal-point', '2,000')).toEqual(['2000'])
+    expect(await numbers(' --decimal-point', '2,00')).toContain('not a number')
+    expect(await numbers(' --decimal-comma', '1,234.50')).toContain('not a number')
+  })
 
   it('keep text as it is', async () => {
     const { values } = await read('t.csv', '__proto__,2nd,c\n5" disk, x ,"Big" Joe\n')
@@ -182,7 +227,7 @@ describe('tables', () => {
     ['By,Ann\n\nid,n\n1,x\n', 'may be line 1 or line 3', '--skip-lines 2', '{"id":"1","n":"x"}'],
     [
       'A,,B\nx,y,z\n1,2,3\n',
-      'column 2, which has no name',
+      'may be line 1 or line 2',
       '--skip-lines 1',
       '{"x":"1","y":"2","z":"3"}',
     ],
@@ -193,6 +238,8 @@ describe('tables', () => {
       '{"a":"x","b":"y"}',
     ],
     ['People\n\nname\nAnn\n', 'may be line 1 or line 3', '--skip-lines 2', '{"name":"Ann"}'],
+    ['n,age\nAnn,none\nBob,5\n', 'line 1 or line 2', '--skip-lines 0', '{"n":"Ann","age":"none"}'],
+    ['n, city\nAnn,Rome\n', 'line 1 or line 2', '--skip-lines 0', '{"n":"Ann","city":"Rome"}'],
     ['{"a":1}\n', 'looks like JSON', '--format json', '{"a":1}'],
     ['a,b,c\n1,2\n', 'line 2 has 2 fields', '--pad-rows', '{"a":"1","b":"2","c":""}'],
     [
@@ -224,6 +271,7 @@ describe('tables', () => {
     ],
     ['', 'a,b\n1,2,3\nx,y,z\n', 0, 'line 2 has 3 fields'],
     ['', 'a,b\n1,2\n"open,3\n4,"x",5\n', 1, 'line 3 has a quote that is not closed'],
+    ['', 'a,,b\n1,2,3\n', 0, 'column 2, which has no name'],
     ['', 'a,b,a\n1,2,3\n', 0, 'has "a" twice'],
     ['--numbers b', 'a;b\n1;\n2;1,5\n', 1, 'line 3 has "1,5" in the column "b"'],
     ['--key-field c', 'a,b\n1,2\n', 0, 'line 2 has no field "c", only "a", "b"'],
@@ -245,7 +293,7 @@ describe('tables', () => {
   })
 
   it('have any text in quotes', async () => {
-    const cell = fc.string({ unit: fc.constantFrom(...'aé1 ,;\t|"\\\n') })
+    const cell = fc.string({ unit: fc.constantFrom(...'aé1 ,;\t|"\\\r\n') })
     const rows = fc.array(fc.tuple(cell, cell), { minLength: 1, maxLength: 5 })
     await fc.assert(
       fc.property(rows, fc.constantFrom(',', ';', '\t'), async (rows, delimiter) => {
@@ -339,15 +387,7 @@ describe('JSON', () => {
 })
 
 describe('lines', () => {
-  it.each([
-    '\xff\xfe\x00\x01',
-    '\xff\xfeabc',
-    '\xef\xbb\xbf\xff',
-    'caf\xe9',
-    '\0a\0b',
-    ' \ra ',
-    '[1]',
-  ])('keep the bytes %j', async (bytes) => {
+  it.each(['caf\xe9', '\0a\0b', ' \ra ', '[1]'])('keep the bytes %j', async (bytes) => {
     const { records } = await read('-', latin1(`${bytes}\n\n\x80`))
     expect(records.map((record) => record.bytes)).toEqual([bytes, '', '\x80'])
   })
@@ -359,11 +399,12 @@ describe('lines', () => {
     ])
   })
 
-  it('do not end with CR alone, and say so', async () => {
+  it('are refused if they end with CR alone', async () => {
     expect(await read('-', 'a\rb\r')).toMatchObject({
-      values: ['a\rb'],
-      notes: [expect.stringContaining('CR alone ends no line')],
+      values: [],
+      failure: expect.stringContaining('end with CR alone'),
     })
+    expect((await read('-', 'a\rb\n')).values).toEqual(['a\rb'])
   })
 
   it('keep a mark and CR with --encoding binary, and one packed value without it', async () => {
@@ -378,7 +419,10 @@ it.each([
   ['t.csv.gz', latin1('\x1f\x8b\x08\0\n\0'), 'compressed with gzip'],
   ['t.xlsx', latin1('PK\x03\x04\x14\0'), 'is a spreadsheet'],
   ['t.csv', latin1('\xff\xfe\0\0a\0\0\0'), 'UTF-32'],
-  ['t.txt', utf16('one\ntwo\n'), '--encoding utf-16le converts it'],
+  ['t.txt', utf16('one\ntwo\n'), 'like UTF-16 without a byte order mark'],
+  ['t.txt', utf16('one\r\ntwo').swap16(), 'like UTF-16 without a byte order mark'],
+  ['t.csv', utf16('a,b\n1,2\n'), 'like UTF-16 without a byte order mark'],
+  ['t.txt', latin1('\xef\xbb\xbf\xff\n'), 'line 1 is not valid UTF-8'],
 ])('%s is refused if it is not text in a known encoding: %#', async (name, bytes, cause) => {
   expect(await read(name, bytes)).toMatchObject({
     values: [],

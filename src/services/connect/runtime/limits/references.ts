@@ -1,7 +1,7 @@
 /** The references to variables and files in a config, which stand for secrets (KIP-297). */
 
 import { errorText } from '../../../../base/error-text.ts'
-import { fileText } from '../../../../config/file-text.ts'
+import { lenientText } from '../../../../config/file-text.ts'
 import { parseProperties } from '../../../../config/properties.ts'
 import { readConfigFile } from '../../../../env/node/disk/config-file.ts'
 import { realPath } from '../../../../env/node/disk/real-path.ts'
@@ -84,7 +84,7 @@ function property(path: string, name: string, { files }: Allowed): string {
   if (!isAmong(files, path)) {
     throw new ConnectError(`${LIMIT_KEYS.files} of the worker does not list that file`)
   }
-  const properties = parseProperties(fileText(readConfigFile(realPath(path))))
+  const properties = parseProperties(lenientText(readConfigFile(realPath(path))))
   const found = properties.findLast(({ key }) => key === name)
   if (found === undefined) throw new ConnectError(`the file has no line ${shortenText(name)}=…`)
   return found.value.trim()
