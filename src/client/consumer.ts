@@ -12,7 +12,7 @@ import { type Start, startingPoints } from './starting-points.ts'
 import { type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
 import { listTopics } from './topics.ts'
 
-export interface ConsumerOptions extends Pick<ReaderOptions, 'onUnreadable'> {
+export interface ConsumerOptions extends Pick<ReaderOptions, 'onUnreadable' | 'onOpenTransaction'> {
   /** Topic names, or a predicate for names, which is evaluated again periodically. */
   readonly topics: readonly string[] | ((name: string) => boolean)
   /** The partitions to read, or undefined for all. A consumer with a group cannot choose. */
@@ -53,12 +53,19 @@ export class Consumer {
   #isClosed = false
 
   constructor(client: KafkaClient, options: ConsumerOptions) {
-    const { groupId, isolation = 'read_uncommitted', start, onUnreadable } = options
+    const {
+      groupId,
+      isolation = 'read_uncommitted',
+      start,
+      onUnreadable,
+      onOpenTransaction,
+    } = options
     this.#client = client
     this.#options = options
     this.#reader = new Reader(client, {
       isolation,
       onUnreadable,
+      onOpenTransaction,
       takesTurns: true,
       reset: start === 'latest' ? 'latest' : 'earliest',
     })
@@ -131,7 +138,7 @@ export class Consumer {
       isFirst ? this.#options.start : (this.#postponed.get(partitionKey(each)) ?? 'earliest')
     const added: Position[] = []
     for (const [start, own] of Map.groupBy(await this.#thoseUp(fresh, isFirst), startOf)) {
-      added.push(...(await startingPoints(this.#client, own, start)))
+      added.push(...(await startingPoints(this.#client, own, start, this.#options.isolation)))
     }
     if (added.length === 0) return
     // A new assignment discards received records that `next` has not returned yet, so these are
@@ -169,7 +176,8 @@ export class Consumer {
     const committed = await committedOffsets(this.#client, member.committer.groupId, partitions)
     const known = new Set(committed.map(partitionKey))
     const fresh = partitions.filter((each) => !known.has(partitionKey(each)))
-    const started = await startingPoints(this.#client, fresh, this.#options.start)
+    const { start, isolation } = this.#options
+    const started = await startingPoints(this.#client, fresh, start, isolation)
     this.#assign([...committed, ...started])
     // Also commits the starting offsets, so that records that arrive while no member is reading are
     // not skipped.

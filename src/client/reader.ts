@@ -43,6 +43,11 @@ export interface ReaderOptions {
   readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
   /** Called for each response from which compaction has removed records. */
   readonly onGap?: (() => void) | undefined
+  /**
+   * With `read_committed`, called for each response that has no records because of an open
+   * transaction, with the first offset of that transaction.
+   */
+  readonly onOpenTransaction?: ((position: Position) => void) | undefined
 }
 
 export interface Assignment extends Position {
@@ -232,6 +237,11 @@ export class Reader {
   #take(position: Tracked, data: FetchedPartition): void {
     const { onUnreadable = refuseUnreadable, onGap, partBytes } = this.#options
     const { topic, offset, endOffset = Number.POSITIVE_INFINITY } = position
+    const { lastStableOffset: stable, highWatermark } = data
+    const isHeld = stable >= 0 && stable <= offset && offset < highWatermark
+    if (isHeld && this.#options.isolation === 'read_committed') {
+      this.#options.onOpenTransaction?.({ topic, partition: position.partition, offset: stable })
+    }
     if (onGap !== undefined && hasGap(data, offset)) onGap()
     const onFault = (batch: UnreadableBatch) => batch.offset < endOffset && onUnreadable(batch)
     if (partBytes !== undefined) {

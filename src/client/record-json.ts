@@ -1,3 +1,6 @@
+import { isUtf8 } from 'node:buffer'
+import { isJson } from '../base/json/is-json.ts'
+import { withoutLayout } from '../base/json/json.ts'
 import type { ReceivedRecord } from './received-records.ts'
 
 /** Texts to show in place of a key's and a value's bytes, such as Avro decoded to JSON. */
@@ -13,6 +16,30 @@ export interface Decoded {
  * `headerList` is added.
  */
 export function recordToJson(record: ReceivedRecord, decoded: Decoded = {}): string {
+  return JSON.stringify(fieldsOf(record, decoded))
+}
+
+/**
+ * Like `recordToJson`, but a value that is JSON stands as such, with the `valueType` json. Its
+ * bytes are added in Base64 if they differ from that text.
+ */
+export function recordWithJsonValue(record: ReceivedRecord, decoded: Decoded = {}): string {
+  const { value } = record
+  const text = decoded.value ?? (value !== null && isUtf8(value) ? value.toString() : '')
+  if (!isJson(text)) return recordToJson(record, decoded)
+  const json = /[\r\n]/.test(text) ? withoutLayout(text) : text.trim()
+  const isExact = value?.equals(Buffer.from(json))
+  const others = JSON.stringify({
+    ...fieldsOf({ ...record, value: null }, { ...decoded, value: undefined }),
+    value: undefined,
+    valueBase64: isExact ? undefined : value?.toString('base64'),
+    valueType: 'json',
+  })
+  // The text is inserted as it is, since parsing it would round its numbers.
+  return `${others.slice(0, -1)},"value":${json}}`
+}
+
+function fieldsOf(record: ReceivedRecord, decoded: Decoded) {
   const { topic, partition, offset, timestampMs, key, value, headers } = record
   const texts = headers.map((header, at) => inJson('value', header.value, decoded.headers?.[at]))
   const named = Object.fromEntries(headers.map((header, at) => [header.key, texts[at]?.['value']]))
@@ -20,7 +47,7 @@ export function recordToJson(record: ReceivedRecord, decoded: Decoded = {}): str
   const isWhole = headers.every(
     (header, at) => header.key === names[at] && texts[at]?.['valueBase64'] === undefined,
   )
-  return JSON.stringify({
+  return {
     topic,
     partition,
     offset,
@@ -29,7 +56,7 @@ export function recordToJson(record: ReceivedRecord, decoded: Decoded = {}): str
     ...inJson('value', value, decoded.value),
     headers: named,
     ...(isWhole ? {} : { headerList: headers.map(({ key }, at) => ({ key, ...texts[at] })) }),
-  })
+  }
 }
 
 /** The character that decoding UTF-8 puts in place of invalid bytes. */

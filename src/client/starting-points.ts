@@ -1,5 +1,6 @@
 import type { KafkaClient } from './kafka-client.ts'
-import { listOffsets, OffsetTime } from './offsets.ts'
+import { startsOfLast } from './last-records.ts'
+import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
 import type { Position, TopicPartition } from './topic-partition.ts'
 
 /** Where to start reading. `last` counts records before the end, `skipped` after the beginning. */
@@ -13,22 +14,24 @@ export type Start =
 
 /**
  * Returns the offsets in the order of the partitions. An offset or a time after the last record
- * stands for the end.
+ * stands for the end. With `read_committed`, `latest` and `last` end at the first open transaction.
  */
 export async function startingPoints(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
   start: Start,
+  isolation: IsolationLevel = 'read_uncommitted',
 ): Promise<Position[]> {
-  const at = async (time: number) => {
+  const at = async (time: number, level?: IsolationLevel) => {
     const responses = await listOffsets(
       client,
       partitions.map((partition) => ({ ...partition, time })),
+      level,
     )
     return responses.map(({ offset }) => offset)
   }
-  if (typeof start === 'string') return located(partitions, await at(OffsetTime[start]))
-  const ends = await at(OffsetTime.latest)
+  if (typeof start === 'string') return located(partitions, await at(OffsetTime[start], isolation))
+  const ends = await at(OffsetTime.latest, 'last' in start ? isolation : undefined)
   if ('offset' in start) {
     return located(
       partitions,
@@ -43,14 +46,18 @@ export async function startingPoints(
     )
   }
   const beginnings = await at(OffsetTime.earliest)
+  const ranges = partitions.map((partition, index) => ({
+    ...partition,
+    startOffset: beginnings[index] ?? 0,
+    endOffset: ends[index] ?? 0,
+  }))
   return located(
     partitions,
-    ends.map((end, index) => {
-      const beginning = beginnings[index] ?? 0
-      return 'last' in start
-        ? Math.max(beginning, end - start.last)
-        : Math.min(end, beginning + start.skipped)
-    }),
+    'last' in start
+      ? await startsOfLast(client, ranges, start.last, isolation)
+      : ranges.map(({ startOffset, endOffset }) =>
+          Math.min(endOffset, startOffset + start.skipped),
+        ),
   )
 }
 

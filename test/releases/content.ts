@@ -144,6 +144,8 @@ export async function contentOf(deployment: Deployment) {
     (await ottla(`consume ${topic} --from start -e -o json`)).trimEnd().split('\n').sort()
   const payments = (more = '') => ottla(`consume payments --from start -e${more}`)
   await until('the commit', async () => (await payments(' --committed')).includes('resumed'))
+  // Up to 0.8.0, the command lacks this option, and prints aborted records by default.
+  const all = (await ottla('consume --help')).includes('--uncommitted') ? ' --uncommitted' : ''
   const admin = kafkaOf(deployment.brokers).admin()
   await admin.connect()
   // Leaders are balanced soon after the start, and kafkajs does not wait for a new coordinator.
@@ -168,7 +170,7 @@ export async function contentOf(deployment: Deployment) {
     clusterConfig: await json('config get log.cleaner.delete.retention.ms'),
     orders: (await records('orders')).map((line): unknown => JSON.parse(line)),
     prices: (await records('prices')).map((line): unknown => JSON.parse(line)),
-    payments: { all: await payments(), committed: await payments(' --committed') },
+    payments: { all: await payments(all), committed: await payments(' --committed') },
     offsets,
     shareOffsets: await ottla('kafka-share-groups --describe --group packers'),
     users: await json('user list'),

@@ -45,7 +45,7 @@ it('format 2 opens whole after a power cut, and a clean stop leaves what format 
     .map((codec) => linesOf(4, (index) => `Bestellung ${index} für ${codec}`))
     .join('')
   const sorted = (lines: string) => lines.trimEnd().split('\n').sort()
-  expect(sorted(await consume('orders payments'))).toEqual(
+  expect(sorted(await consume('orders payments --uncommitted'))).toEqual(
     sorted(`${orders}committed\naborted\nopen\nresumed\n`),
   )
   const admin = await connected(kafkaOf(deployment.brokers).admin())
@@ -88,7 +88,7 @@ it.each([
     const ends = await admin.fetchTopicOffsets('orders')
     await admin.disconnect()
     expect(ends.reduce((sum, { high }) => sum + Number(high), 0)).toBe(100)
-    expect(await told(deployment, 'consume payments --from start -e')).toBe(
+    expect(await told(deployment, 'consume payments --from start -e --uncommitted')).toBe(
       'committed\naborted\nopen\n',
     )
     expect(kindsOfFiles(folder)).toEqual(

@@ -4,7 +4,10 @@ import type { Position } from '../topic-partition.ts'
 export interface RecordToPublish extends RecordToBuild {
   /** If the partition is undefined, the publisher chooses it by the key. */
   readonly partition?: number | undefined
-  /** True for a record read from a topic. If its partition does not exist, another is chosen. */
+  /**
+   * True for a record read from a topic. If its partition does not exist, another is chosen. If its
+   * key belongs in another one, the whole call is refused.
+   */
   readonly isCopy?: boolean
   /** Called before each attempt. If it returns false, the record fails and is not sent again. */
   readonly isWanted?: (() => boolean) | undefined

@@ -148,7 +148,9 @@ export class TopicWriter {
     }
     const partitions = publication.entries.map(placed)
     const partitionOf = ({ index }: PendingRecord) => partitions[index] ?? 0
+    const misplaced = this.#misplacedCopy(publication)
     const accepted = withoutRefused(publication.entries, (entry) => {
+      if (misplaced !== undefined) return misplaced
       const partition = partitionOf(entry)
       if (partition === partitionOf(entry.group?.[0] ?? entry)) {
         return this.#refusalOf(entry, partition, isShort, refusals)
@@ -158,6 +160,19 @@ export class TopicWriter {
       return refusals.getOrInsertComputed(code, () => new BrokerError(code, reason))
     })
     for (const entry of accepted) this.#enqueue(entry, partitionOf(entry))
+  }
+
+  /** Returns the error for a whole call, if it has a copy whose key belongs in another partition. */
+  #misplacedCopy({ entries }: Publication): Error | undefined {
+    const count = this.#leaders.length
+    for (const { key, isCopy, partition = count } of entries) {
+      if (!isCopy || key === null || partition >= count) continue
+      const ofKey = this.#partitioner.partitionFor(key, 0, count)
+      if (ofKey === partition) continue
+      const reason = `a record is from partition ${partition}, but a producer puts its key into partition ${ofKey} of ${this.#topic}; leave out the field partition to go by the keys, or the field offset to keep the partitions`
+      return new BrokerError(ErrorCode.INVALID_RECORD, reason)
+    }
+    return undefined
   }
 
   /** Chooses a partition for keyless records, preferring those with a leader and no failures. */

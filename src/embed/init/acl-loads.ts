@@ -33,14 +33,9 @@ export class AclLoads {
 
   /** Resolves when the target's metadata has these ACLs, and none that the file has lost. */
   async load(client: KafkaClient, target: Target, declared: readonly DeclaredAcl[]): Promise<void> {
-    const { config, metadata } = target.broker
+    const { metadata } = target.broker
     const [first] = declared
     if (first === undefined && this.#loaded.size === 0) return
-    if (config.get('authorizer.class.name') === '') {
-      const remedy = 'only a start can switch it on'
-      this.#warn(`${first?.place}: the ACLs have no effect without an authorizer; ${remedy}`)
-      return
-    }
     const wanted = new Map(declared.map(({ acl }) => [aclKey(acl), acl]))
     const dropped = new Map([...this.#loaded].filter(([key]) => !wanted.has(key)))
     const storedKeys = () => new Set([...metadata.current.acls.values()].map(aclKey))

@@ -126,6 +126,7 @@ export const RECORD_FIELDS: Readonly<Record<string, Kind>> = {
   tombstones: FLAG,
   partition: COUNT,
   repartition: FLAG,
+  'keep-partitions': FLAG,
   compression: oneOf(...CODECS),
 }
 

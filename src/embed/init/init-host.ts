@@ -19,6 +19,7 @@ import type { Target } from './target.ts'
 import {
   checkNewTopic,
   checkTopicsAhead,
+  keepingItsRecords,
   requireFewPartitions,
   retentionWarnings,
   unmetSettings,
@@ -119,7 +120,11 @@ async function reread(shared: Shared): Promise<Init> {
     `${users.map(({ username, password }) => `${username}:${password}`).sort()}`
   if (logins(file) !== logins(shared)) {
     const place = file.users[0]?.place ?? name
-    shared.reporter.warn(`${place}: the users have changed, which takes effect at the next start`)
+    throw new InitError(`${place}: the users have changed; restart the broker to apply that`)
+  }
+  const [acl] = file.acls
+  if (acl !== undefined && broker?.config.get('authorizer.class.name') === '') {
+    throw new InitError(`${acl.place}: ACLs need an authorizer; restart the broker to get one`)
   }
   shared.latest = { file, init }
   return init
@@ -139,7 +144,10 @@ async function fillWith(
   requireFewPartitions(target.broker, missing)
   for (const topic of missing) await checkNewTopic(client, target, topic)
   await shared.acls.load(client, target, acls)
-  await target.createTopics([...missing], reporter.warn)
+  await target.createTopics(
+    [...missing].map((topic) => keepingItsRecords(target, topic)),
+    reporter.warn,
+  )
   if (topics.some(({ sources }) => sources.length > 0)) await markers.open()
   const records = new RecordLoads(client, target, markers, reporter)
   const loads: Load[] = []

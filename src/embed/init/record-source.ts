@@ -9,7 +9,7 @@ import {
   inputRecords,
   singleRecord,
 } from '../../services/input/input-records.ts'
-import { completerOf, type Placement } from '../../services/input/record-options.ts'
+import { completerOf, type Placement, placementOf } from '../../services/input/record-options.ts'
 import type { EncoderOf } from '../../services/input/schema-encoding.ts'
 import { RecordEncoder } from '../../services/schemas/record-encoder.ts'
 import { CODECS, type Entry, type RecordFields } from './fields.ts'
@@ -17,6 +17,9 @@ import { failingAt } from './init-error.ts'
 import type { ReadFiles } from './read-files.ts'
 import type { Reporter } from './reporter.ts'
 import type { DeclaredSchema, Registered } from './schemas.ts'
+
+/** The partitions of this many copied keys are checked before a topic is created. */
+const SAMPLED_KEYS = 100
 
 /** Takes a record. If it returns a promise, the next record waits for that. */
 type Take = (record: InputRecord) => Promise<void> | undefined
@@ -65,11 +68,7 @@ export class RecordSource {
     this.#schemas = schemas
     this.place = file === undefined ? place : `${place}: ${file.name}`
     this.codec = options.choice('compression', CODECS) ?? 'none'
-    this.placement = {
-      topic: fields.topic,
-      partition: options.number('partition'),
-      repartitions: options.has('repartition'),
-    }
+    this.placement = placementOf(fields.topic, options)
   }
 
   /** Reads and encodes all records, and stores none. */
@@ -78,6 +77,7 @@ export class RecordSource {
     const rank = (contest: number, score: number, record: InputRecord) => {
       if (score > (best.get(contest)?.score ?? -Infinity)) best.set(contest, { score, record })
     }
+    const copies = new Map<string, InputRecord>()
     const pass: Pass = { step: 'checking', reporter, chunksOf: (path) => files.chunksOf(path) }
     this.digest = await this.#read(pass, new Map(), (record) => {
       const { key, partition, isCopy, line, timestampMs = -1 } = record
@@ -90,9 +90,12 @@ export class RecordSource {
       if (key === null) rank(1, 0, record)
       if (partition !== undefined) rank(2, -partition, record)
       if (partition !== undefined && !isCopy) rank(3, partition, record)
+      if (isCopy && key !== null && copies.size < SAMPLED_KEYS) {
+        copies.getOrInsert(key.toString('latin1'), { key, value: null, partition, isCopy, line })
+      }
       return undefined
     })
-    this.extremes = [...best.values()].map(({ record }) => record)
+    this.extremes = [...[...best.values()].map(({ record }) => record), ...copies.values()]
   }
 
   /** Reads the records again, with the ids of their schemas. Rejects if they have changed. */

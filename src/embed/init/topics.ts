@@ -112,20 +112,43 @@ export async function checkRecords(
   }
 }
 
+/**
+ * Returns a topic that is to be created, with unlimited retention if the broker's default would
+ * delete its records at once.
+ */
+export function keepingItsRecords(target: Target, topic: DeclaredTopic): DeclaredTopic {
+  const { configs } = shapeOf(target.broker, topic)
+  if (configs.has('retention.ms') || expiredIn(target, topic, configs) === undefined) return topic
+  return { ...topic, configs: { ...topic.configs, 'retention.ms': -1 } }
+}
+
+/** Returns the first source with a record that is older than the topic keeps them. */
+function expiredIn(
+  { broker, clock }: Target,
+  { sources }: DeclaredTopic,
+  configs: TopicShape['configs'],
+) {
+  const config = broker.config.topicConfig(configs)
+  const { 'retention.ms': maxMs, 'cleanup.policy': policy } = config
+  const goesByAge = policy.includes('delete') && config['message.timestamp.type'] === 'CreateTime'
+  if (!goesByAge || maxMs < 0) return undefined
+  return sources.find(({ oldest }) => (oldest?.timestampMs ?? Infinity) < clock.now() - maxMs)
+}
+
 /** Returns a warning for each limit of the topic by which retention deletes records at once. */
 export function retentionWarnings(
-  { broker, clock }: Target,
-  { name, place, sources }: DeclaredTopic,
+  target: Target,
+  topic: DeclaredTopic,
   { partitions, configs }: TopicShape,
 ): string[] {
-  const config = broker.config.topicConfig(configs)
+  const { name, place, sources } = topic
+  const config = target.broker.config.topicConfig(configs)
   const { 'retention.ms': maxMs, 'retention.bytes': maxBytes } = config
   if (!config['cleanup.policy'].includes('delete')) return []
   const remedy = (key: string) => `to keep them, give the topic configs: { ${key}: -1 }`
   const warnings: string[] = []
-  const startMs = clock.now() - maxMs
-  const old = sources.find(({ oldest }) => oldest !== undefined && oldest.timestampMs < startMs)
-  if (old && maxMs >= 0 && config['message.timestamp.type'] === 'CreateTime') {
+  const old = expiredIn(target, topic, configs)
+  if (old !== undefined) {
     warnings.push(
       `${old.place}: the record in line ${old.oldest?.line} is older than retention.ms of ${name} ` +
         `(${maxMs}), and such records may be deleted at once; ${remedy('retention.ms')}`,

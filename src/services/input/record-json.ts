@@ -71,8 +71,10 @@ function wholeIn(members: Members, name: string, fault: string): number | undefi
 /** Returns the value. With the type `json`, a string keeps its quotes, and null is text. */
 function* valueIn(members: Members): Steps<Buffer | null> {
   const type = given(members, 'valueType')
-  if (type === '"json"') return Buffer.from(members.get('value') ?? refuse('has no value'))
-  if (type === undefined || /^"(text|binary|null)"$/.test(type)) {
+  if (type === '"json"' && given(members, 'valueBase64') === undefined) {
+    return Buffer.from(members.get('value') ?? refuse('has no value'))
+  }
+  if (type === undefined || /^"(json|text|binary|null)"$/.test(type)) {
     return yield* bytesIn(members, 'value')
   }
   return refuse('has a valueType that is not json, text, binary or null')

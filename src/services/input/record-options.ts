@@ -1,4 +1,5 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { partitionOfKey } from '../../records/key-partition.ts'
 import { InvalidOption, UnreadableInput } from './input-error.ts'
 import type { GivenOptions } from './input-options.ts'
 import type { InputRecord } from './input-records.ts'
@@ -56,25 +57,45 @@ export interface Placement {
   readonly partition: number | undefined
   /** Whether the partitions that records name are ignored. */
   readonly repartitions: boolean
+  /** Whether a copied record stays in its partition, wherever its key belongs. */
+  readonly keepsPartitions: boolean
+}
+
+/** Throws `InvalidOption`. */
+export function placementOf(topic: string, options: GivenOptions): Placement {
+  const repartitions = options.has('repartition')
+  const keepsPartitions = options.has('keep-partitions')
+  if (repartitions && keepsPartitions) {
+    throw new InvalidOption('--repartition cannot be used with --keep-partitions')
+  }
+  return { topic, partition: options.number('partition'), repartitions, keepsPartitions }
 }
 
 /**
  * Returns a record's partition among `count`, or undefined to leave the choice to the producer. If
  * the topic lacks the partition of a copied record, the record goes by its key, or without a key
- * to one fixed partition, so that it keeps its order. Throws `UnreadableInput`.
+ * to one fixed partition, so that it keeps its order. Throws `UnreadableInput`, also if the key of
+ * a copy belongs elsewhere: its topic may have had fewer partitions, or another partitioner.
  */
 export function partitionOf(
   { key, line, isCopy, partition: wanted }: InputRecord,
-  { topic, partition, repartitions }: Placement,
+  { topic, partition, repartitions, keepsPartitions }: Placement,
   count: number,
 ): number | undefined {
   if (wanted === undefined || repartitions) return partition
-  if (wanted >= 0 && wanted < count) return wanted
-  if (wanted < 0 || isCopy !== true) {
+  const isFixed = isCopy !== true || keepsPartitions
+  if (wanted < 0 || (wanted >= count && isFixed)) {
     throw new UnreadableInput(
       `line ${line} names partition ${wanted}, but ${topic} has only ${count}; ` +
         '--repartition chooses by the key',
     )
   }
-  return partition ?? (key === null ? wanted % count : undefined)
+  if (wanted >= count) return partition ?? (key === null ? wanted % count : undefined)
+  const ofKey = key === null || isFixed ? wanted : partitionOfKey(key, 0, key.length, count)
+  if (ofKey === wanted) return wanted
+  throw new UnreadableInput(
+    `line ${line} is from partition ${wanted}, but a producer puts its key into partition ${ofKey} ` +
+      `of ${topic}; --repartition goes by the keys, and --keep-partitions is for producers with ` +
+      'another partitioner, such as librdkafka',
+  )
 }

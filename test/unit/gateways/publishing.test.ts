@@ -65,11 +65,11 @@ describe('the payload', () => {
     ['anything as bytes', JSON_TYPE, '{', ['{'], '?format=binary'],
     ['a byte order mark', FORM, '\ufeff["é"]', [E_ACUTE]],
     ['UTF-16', FORM, utf16('\ufeff["é"]'), [E_ACUTE]],
-    ['UTF-16 without a mark', JSON_TYPE, utf16('["é"]').swap16(), [E_ACUTE]],
+    ['UTF-16 by its name', `${JSON_TYPE}; charset=utf-16be`, utf16('["é"]').swap16(), [E_ACUTE]],
     [
       'long UTF-16',
       JSON_TYPE,
-      utf16(`"${'😀'.repeat(20_000)}"`),
+      utf16(`\ufeff"${'😀'.repeat(20_000)}"`),
       [`"${'\xf0\x9f\x98\x80'.repeat(20_000)}"`],
     ],
     ['a charset', `${JSON_TYPE}; charset=ISO-8859-1`, Buffer.from('"é"', 'latin1'), [E_ACUTE]],
@@ -233,6 +233,19 @@ describe('a record', () => {
       },
       { key: Buffer.from('other'), value: null, headers: { b } },
     ])
+  })
+
+  it('is refused as a copy from a partition in which its key does not belong', async () => {
+    const topic = await gateway.topic(50)
+    const body = '{"value":"first"}\n{"key":"ann","value":"copy","partition":0,"offset":0}'
+    const answer = await post(topic, body, LINES, '?format=records')
+    expect([answer.status, JSON.stringify(answer.json)]).toEqual([
+      422,
+      expect.stringContaining('a producer puts its key into partition'),
+    ])
+    expect(await values(topic)).toEqual([])
+    await post(topic, body, LINES, '?format=records&repartition')
+    expect(await values(topic)).toHaveLength(2)
   })
 
   it('goes to the partition that kafkajs chooses for its key', async () => {

@@ -15,8 +15,6 @@ const LARGE_BYTES = 512 * 1024
 /** Sends the records of an input to a topic, and keeps account of them. */
 export class Sender {
   count = 0
-  /** The number of records from another topic whose partition this topic does not have. */
-  movedCount = 0
   /** The failed record that comes first in the input. */
   failure: { readonly line: number; readonly error: unknown } | undefined
   readonly #client: KafkaClient
@@ -33,14 +31,22 @@ export class Sender {
     this.#producer = new Producer(client, { acks, codec, onHeld, bufferBytes: BUFFER_BYTES })
   }
 
-  /** Resolves when there is room for more. A record that fails sets `failure`. */
+  /** Rejects with `UnreadableInput` if one of the records cannot go to the partition it names. */
+  async check(records: readonly InputRecord[]): Promise<void> {
+    const { topic, repartitions } = this.#options
+    if (repartitions || records.every(({ partition }) => partition === undefined)) return
+    const client = this.#client
+    this.#partitionCount ??= await client.withRetries(
+      async () => (await Leaders.of(client, [topic], { creating: true })).partitions.length,
+    )
+    for (const record of records) partitionOf(record, this.#options, this.#partitionCount)
+  }
+
+  /** Sends a checked record, and resolves when there is room for more. A fault sets `failure`. */
   async send(record: InputRecord): Promise<void> {
     const { line, key, value, headers = [], timestampMs } = record
-    const { topic, repartitions } = this.#options
-    const partition =
-      record.partition === undefined || repartitions
-        ? this.#options.partition
-        : await this.#placed(record, record.partition)
+    const { topic } = this.#options
+    const partition = partitionOf(record, this.#options, this.#partitionCount ?? 0)
     const failed = (error: unknown) => {
       this.#failedCount++
       if (this.failure === undefined || line < this.failure.line) this.failure = { line, error }
@@ -68,17 +74,5 @@ export class Sender {
     const isMixed = this.#lastSentLine > this.failure.line
     const last = isMixed ? `, the last from line ${this.#lastSentLine}` : ''
     return `${sent}${last}${isMixed || this.#failedCount > 1 ? `; ${this.#failedCount} failed` : ''}`
-  }
-
-  /** Returns the partition for a record that names one. */
-  async #placed(record: InputRecord, wanted: number): Promise<number | undefined> {
-    const { topic } = this.#options
-    const client = this.#client
-    this.#partitionCount ??= await client.withRetries(
-      async () => (await Leaders.of(client, [topic], { creating: true })).partitions.length,
-    )
-    const partition = partitionOf(record, this.#options, this.#partitionCount)
-    if (partition !== wanted) this.movedCount++
-    return partition
   }
 }

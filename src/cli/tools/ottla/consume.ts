@@ -10,11 +10,13 @@ import { type Position, partitionKey } from '../../../client/topic-partition.ts'
 import { listTopics } from '../../../client/topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
 import { ageOf, TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { awaitProvider } from './await-provider.ts'
 import { type ClientCommand, partitionNumbers } from './command.ts'
 import { warnOfGaps } from './gaps.ts'
+import { transactionTeller } from './open-transactions.ts'
 import { recordOutput, recordOutputOptions } from './record-output.ts'
 
 /** Interval at which the command checks whether it should stop. */
@@ -53,75 +55,91 @@ export const command: ClientCommand = {
         },
         regex: { doc: 'the topics are regular expressions' },
         group: { short: 'g', argument: 'GROUP', doc: 'read as a member of this group' },
-        committed: { doc: 'omit records of open and aborted transactions' },
+        uncommitted: { doc: 'also print the records of open and aborted transactions' },
+        committed: {
+          doc: 'with --exit: stop at the first open transaction, and do not wait for its end',
+        },
         ...recordOutputOptions,
       },
-      async run(client, options, context) {
-        const { terminal, complain, world } = context
-        const giveUp = awaitProvider(client, (text) => complain(`ottla: ${text}`))
-        const nowMs = world.clock.now()
-        const output = recordOutput(client, options, terminal.isInteractive, complain)
-        const groupId = options.one('group')
-        const numbers = partitionNumbers(options.all('partition').slice(-1))
-        // A member reads what its group gives it.
-        const partitions = groupId === undefined ? numbers : undefined
-        const maxCount = options.number('number', 1) ?? Infinity
-        const isolation = options.has('committed') ? 'read_committed' : 'read_uncommitted'
-        const topics = options.has('regex') ? matcherOf(options.words) : options.words
-        const untilWord = options.one('until')
-        const until = untilWord === undefined ? undefined : placeOf(untilWord, 'until', nowMs)
-        const hasEnd = options.has('exit') || until !== undefined
-        const { ends, failures = new Map<string, Error>() } = hasEnd
-          ? await endsOf(client, { topics, partitions }, isolation, until)
-          : {}
-        warnOfGaps(context, 'cannot read', failures)
-        const limits = new Map(ends?.map((end) => [partitionKey(end), end.offset]))
-        const isWanted = (record: ReceivedRecord) =>
-          until === undefined || record.offset < (limits.get(partitionKey(record)) ?? 0)
-        const start = startOf(options, nowMs)
-        if (until !== undefined && start === 'latest' && groupId === undefined) {
-          complain(
-            'ottla: reading begins at the end; --from start shows the records before --until',
-          )
-        }
-        let hasSkipped = failures.size > 0
-        const consumer = new Consumer(client, {
-          topics,
-          partitions,
-          onPostponed: hasEnd ? undefined : (down) => warnOfGaps(context, 'waiting for', down),
-          leavesOut: (each) => failures.has(partitionKey(each)),
-          start,
-          groupId,
-          isolation,
-          onUnreadable: (batch) => {
-            hasSkipped = true
-            complain(`ottla: ${describeUnreadable(batch)}; going on after it`)
-          },
-        })
-        // A user who has just sent a record would otherwise see an empty screen and wonder why.
-        let hasToExplain =
-          terminal.isInteractive && start === 'latest' && groupId === undefined && !hasEnd
-        let isStopped = false
-        terminal.onStop(() => {
-          isStopped = true
-          giveUp()
-        })
-        let count = 0
-        while (!isStopped && count < maxCount) {
-          const records = (await consumer.next(TURN_MS)).filter(isWanted).slice(0, maxCount - count)
-          if (hasToExplain) terminal.complain('waiting for new records; --from start shows all\n')
-          hasToExplain = false
-          count += records.length
-          if (records.length > 0) terminal.write(await output(records))
-          for (const record of records) consumer.passed(record)
-          if (ends !== undefined && consumer.hasPassed(ends)) break
-        }
-        await consumer.close()
-        if (hasSkipped) throw new ToolFailure('not all records could be read')
-        return undefined
-      },
+      run: consume,
     },
   },
+}
+
+async function consume(
+  client: KafkaClient,
+  options: ParsedOptions,
+  context: ToolContext,
+): Promise<undefined> {
+  const { terminal, complain, world } = context
+  const giveUp = awaitProvider(client, (text) => complain(`ottla: ${text}`))
+  const output = recordOutput(client, options, terminal.isInteractive, complain)
+  const maxCount = options.number('number', 1) ?? Infinity
+  const { reading, until, hasEnd } = readingOf(options, world.clock.now())
+  // The end lies behind open transactions, since committed records may follow them.
+  const endLevel = options.has('committed') ? 'read_committed' : 'read_uncommitted'
+  const { ends, failures = new Map<string, Error>() } = hasEnd
+    ? await endsOf(client, reading, endLevel, until)
+    : {}
+  warnOfGaps(context, 'cannot read', failures)
+  const limits = new Map(ends?.map((end) => [partitionKey(end), end.offset]))
+  const isBeforeEnd = (at: Position) => at.offset < (limits.get(partitionKey(at)) ?? 0)
+  const isWanted = (record: ReceivedRecord) => until === undefined || isBeforeEnd(record)
+  const isFromEnd = reading.start === 'latest' && reading.groupId === undefined
+  if (until !== undefined && isFromEnd) {
+    complain('ottla: reading begins at the end; --from start shows the records before --until')
+  }
+  const tell = transactionTeller(context)
+  let hasSkipped = failures.size > 0
+  const consumer = new Consumer(client, {
+    ...reading,
+    onPostponed: hasEnd ? undefined : (down) => warnOfGaps(context, 'waiting for', down),
+    leavesOut: (each) => failures.has(partitionKey(each)),
+    onOpenTransaction: (at) => (!hasEnd || isBeforeEnd(at)) && tell(at),
+    onUnreadable: (batch) => {
+      hasSkipped = true
+      complain(`ottla: ${describeUnreadable(batch)}; going on after it`)
+    },
+  })
+  // A user who has just sent a record would otherwise see an empty screen and wonder why.
+  let hasToExplain = terminal.isInteractive && isFromEnd && !hasEnd
+  let isStopped = false
+  terminal.onStop(() => {
+    isStopped = true
+    giveUp()
+  })
+  let count = 0
+  while (!isStopped && count < maxCount) {
+    const records = (await consumer.next(TURN_MS)).filter(isWanted).slice(0, maxCount - count)
+    if (hasToExplain) terminal.complain('waiting for new records; --from start shows all\n')
+    hasToExplain = false
+    count += records.length
+    if (records.length > 0) terminal.write(await output(records))
+    for (const record of records) consumer.passed(record)
+    if (ends !== undefined && consumer.hasPassed(ends)) break
+  }
+  await consumer.close()
+  if (hasSkipped) throw new ToolFailure('not all records could be read')
+  return undefined
+}
+
+function readingOf(options: ParsedOptions, nowMs: number) {
+  if (options.has('committed') && options.has('uncommitted')) {
+    throw new UsageError('--committed cannot be used with --uncommitted')
+  }
+  const groupId = options.one('group')
+  const numbers = partitionNumbers(options.all('partition').slice(-1))
+  const reading: ConsumerOptions = {
+    topics: options.has('regex') ? matcherOf(options.words) : options.words,
+    // A member reads what its group gives it.
+    partitions: groupId === undefined ? numbers : undefined,
+    start: startOf(options, nowMs),
+    groupId,
+    isolation: options.has('uncommitted') ? 'read_uncommitted' : 'read_committed',
+  }
+  const word = options.one('until')
+  const until = word === undefined ? undefined : placeOf(word, 'until', nowMs)
+  return { reading, until, hasEnd: options.has('exit') || until !== undefined }
 }
 
 /**

@@ -10,7 +10,7 @@ import {
 import { deleteGroups, listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { asOutage, knownGroups } from '../../../client/partial-reads.ts'
-import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
+import { inOrder, partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
 import { describeTopics } from '../../../client/topics.ts'
 import { totalLag } from '../../../client/uncommitted-lag.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
@@ -98,7 +98,7 @@ export const command: ClientCommand = {
         }
         return table(
           ['topic', 'partition', 'offset'],
-          positions.map(({ topic, partition, offset }) => [topic, partition, offset]),
+          inOrder(positions).map(({ topic, partition, offset }) => [topic, partition, offset]),
           'no partitions',
         )
       },

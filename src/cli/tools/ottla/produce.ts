@@ -9,7 +9,7 @@ import {
   inputRecords,
   singleRecord,
 } from '../../../services/input/input-records.ts'
-import { completerOf, encodersIn } from '../../../services/input/record-options.ts'
+import { completerOf, encodersIn, placementOf } from '../../../services/input/record-options.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
@@ -63,6 +63,9 @@ export const command: ClientCommand = {
         tombstones: { doc: 'send empty values as null' },
         partition: { short: 'p', argument: 'N', doc: 'the partition (default: chosen by the key)' },
         repartition: { doc: 'with --json: ignore the partitions that the records name' },
+        'keep-partitions': {
+          doc: 'with --json: keep the partitions of copied records, although their keys belong elsewhere',
+        },
         compression: {
           short: 'z',
           argument: 'CODEC',
@@ -98,9 +101,7 @@ async function produce(
       if (!wasHeld) note(`waiting for consumers: ${message}`)
       wasHeld = true
     },
-    topic,
-    partition: options.number('partition'),
-    repartitions: options.has('repartition'),
+    ...placementOf(topic, options),
     codec: codecOf(options.one('compression')),
     acks: acksOf(options.one('acks')),
   }
@@ -132,7 +133,7 @@ async function produce(
   }
   let fault: unknown
   try {
-    await sendAll(batches(), (record) => sender.send(complete(record)), sender)
+    await sendAll(batches(), complete, sender)
   } catch (error) {
     fault = error
   }
@@ -142,12 +143,6 @@ async function produce(
   if (sender.failure !== undefined || fault !== undefined) {
     const cause = sender.failure?.error ?? fault
     throw withExitCode(input === undefined ? cause : failureOf(sender, fault), cause)
-  }
-  if (sender.movedCount > 0) {
-    note(
-      `${countWithNoun(sender.movedCount, 'record')} came from partitions that ${topic} does not have, and ` +
-        'went to others; --repartition chooses by the key for all',
-    )
   }
   return done(sender.summary, { topic, count: sender.count })
 }
@@ -169,14 +164,24 @@ function withExitCode(error: unknown, cause: unknown): unknown {
 
 async function sendAll(
   batches: AsyncIterable<Iterable<InputRecord>> | Iterable<Iterable<InputRecord>>,
-  send: (record: InputRecord) => Promise<void>,
+  complete: (record: InputRecord) => InputRecord,
   sender: Sender,
 ): Promise<void> {
-  for await (const records of batches) {
+  for await (const batch of batches) {
+    const records: InputRecord[] = []
+    let fault: unknown
+    try {
+      for (const record of batch) records.push(complete(record))
+    } catch (error) {
+      fault = error
+    }
+    // All that has been read is checked first, so that a refused copy leaves nothing behind.
+    await sender.check(records)
     for (const record of records) {
-      await send(record)
+      await sender.send(record)
       if (sender.failure !== undefined) return
     }
+    if (fault !== undefined) throw fault
   }
 }
 

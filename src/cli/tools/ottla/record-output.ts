@@ -1,16 +1,21 @@
 import { escapeControlsInLines } from '../../../base/escape-controls.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
-import { recordToJson } from '../../../client/record-json.ts'
+import { type Decoded, recordToJson, recordWithJsonValue } from '../../../client/record-json.ts'
 import { startWorker } from '../../../env/node/process/worker-process.ts'
 import type { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
 import { SharedSchemas } from '../../../services/schemas/shared-schemas.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
+import { UsageError } from '../../usage-error.ts'
+import { ToolFailure } from '../tool-failure.ts'
 import { hasTopicLength, type Printer, recordPrinter } from './record-format.ts'
 
 export const recordOutputOptions = {
   decode: {
     doc: 'print Avro and Protobuf as JSON, by the schemas in the cluster; a terminal always gets JSON',
+  },
+  'json-values': {
+    doc: 'with -o json: print a value that is JSON as such, and not as a string; valueBase64 has its bytes if they differ',
   },
   format: {
     short: 'f',
@@ -38,17 +43,18 @@ export function recordOutput(
   const decoder = schemas?.decoder()
   let hasWarned = false
   return async (records) => {
-    const readable =
-      decoder === undefined
-        ? records
-        : await Promise.all(records.map((record) => decoded(record, decoder)))
-    if (schemas?.cache.failure && !hasWarned) {
-      hasWarned = true
-      complain(undecodedWarning(schemas.cache.failure))
+    const texts = decoder && (await Promise.all(records.map((each) => textsOf(each, decoder))))
+    const failure = schemas?.cache.failure
+    if (failure && options.has('decode')) {
+      throw new ToolFailure(
+        `the schemas cannot be read: ${failure.message}; without --decode, records are printed as they are stored`,
+      )
     }
-    // A terminal decodes by default, but hex and Base64 show the stored bytes unless --decode.
-    const exact = options.has('decode') ? readable : records
-    return Buffer.concat(readable.map((record, at) => print(record, exact[at] ?? record)))
+    if (failure && !hasWarned) {
+      hasWarned = true
+      complain(undecodedWarning(failure))
+    }
+    return Buffer.concat(records.map((record, at) => print(record, texts?.[at])))
   }
 }
 
@@ -56,20 +62,43 @@ export function undecodedWarning({ message }: Error): string {
   return `ottla: warning: records are not decoded, since the schemas cannot be read: ${message}`
 }
 
-async function decoded(record: ReceivedRecord, decoder: RecordDecoder): Promise<ReceivedRecord> {
-  const asJson = async (bytes: Buffer | null) => {
-    const json = bytes === null ? undefined : await decoder.toJson(bytes, { topic: record.topic })
-    return json === undefined ? bytes : Buffer.from(json)
-  }
-  return { ...record, key: await asJson(record.key), value: await asJson(record.value) }
+async function textsOf(record: ReceivedRecord, decoder: RecordDecoder): Promise<Decoded> {
+  const asJson = (bytes: Buffer | null) =>
+    bytes === null ? undefined : decoder.toJson(bytes, { topic: record.topic })
+  return { key: await asJson(record.key), value: await asJson(record.value) }
 }
 
-function printerOf(options: ParsedOptions, isTerminal: boolean): Printer {
-  const guarded = (print: Printer): Printer =>
-    isTerminal
-      ? (record, exact) => Buffer.from(escapeControlsInLines(print(record, exact).toString()))
-      : print
-  return options.one('output') === 'json'
-    ? guarded((record) => Buffer.from(`${recordToJson(record)}\n`))
+function printerOf(
+  options: ParsedOptions,
+  isTerminal: boolean,
+): (record: ReceivedRecord, decoded: Decoded | undefined) => Buffer {
+  const shown = (bytes: Buffer) =>
+    isTerminal ? Buffer.from(escapeControlsInLines(bytes.toString())) : bytes
+  const line = (json: string) => shown(Buffer.from(`${json}\n`))
+  const isJson = options.one('output') === 'json'
+  if (options.has('json-values')) {
+    if (!isJson) throw new UsageError('--json-values needs -o json')
+    return (record, decoded) => line(recordWithJsonValue(record, decoded))
+  }
+  const guarded =
+    (print: Printer): Printer =>
+    (record, exact) =>
+      shown(print(record, exact))
+  const print: Printer = isJson
+    ? (record) => line(recordToJson(record))
     : recordPrinter(options.one('format') ?? '%v\\n', guarded)
+  // A terminal decodes by default, but hex and Base64 show the stored bytes unless --decode.
+  const isExactDecoded = options.has('decode')
+  return (record, decoded) => {
+    const readable = decoded === undefined ? record : withTexts(record, decoded)
+    return print(readable, isExactDecoded ? readable : record)
+  }
+}
+
+function withTexts(record: ReceivedRecord, { key, value }: Decoded): ReceivedRecord {
+  return {
+    ...record,
+    key: key === undefined ? record.key : Buffer.from(key),
+    value: value === undefined ? record.value : Buffer.from(value),
+  }
 }

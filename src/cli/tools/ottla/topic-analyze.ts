@@ -57,7 +57,12 @@ export const analyze: Command = {
           progress.set({ topic, read, total })
         },
       })
-      return { json: analysis, text: (style) => textOf(analysis, options.has('all'), style) }
+      return {
+        json: analysis,
+        text: (style) => textOf(analysis, options.has('all'), style),
+        isFailure:
+          schemas.cache.failure !== undefined || analysis.sample.partitionsWithoutLeader.length > 0,
+      }
     } finally {
       progress.stop()
       if (schemas.cache.failure) complain(undecodedWarning(schemas.cache.failure))

@@ -180,23 +180,6 @@ describe('ottla produce and consume', () => {
     expect(await told('kafka-get-offsets --topic early')).toBe('early:0:20\n')
   })
 
-  it('committed records end before the first open transaction', async () => {
-    await told('topic create paid -p 1')
-    await told('produce paid -v settled')
-    const brokers = [`127.0.0.1:${broker.port}`]
-    const producer = await connected(
-      new Kafka({ brokers, logLevel: logLevel.NOTHING }).producer({
-        transactionalId: 'payments',
-        maxInFlightRequests: 1,
-      }),
-    )
-    const transaction = await producer.transaction()
-    onTestFinished(() => transaction.abort())
-    await transaction.send({ topic: 'paid', messages: [{ value: 'open' }] })
-    expect(await told('consume paid --from start --exit')).toBe('settled\nopen\n')
-    expect(await told('consume paid --from start --exit --committed')).toBe('settled\n')
-  })
-
   it('prints Avro as JSON on a terminal or on demand, and else the exact bytes', async () => {
     const key = { keytype: 'SCHEMA', subject: 'name', version: 1, magic: 1 }
     const value = { subject: 'name', version: 1, id: 7, schema: '"string"', deleted: false }

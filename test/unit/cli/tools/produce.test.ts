@@ -30,6 +30,7 @@ const told = async (line: string, input = '') => {
   return stdout
 }
 const all = (topic: string, options: string) => told(`consume ${topic} --from start -e ${options}`)
+const places = async (topic: string) => (await all(topic, '-f %v%p\\n')).split('\n').sort()
 
 describe('ottla produce', () => {
   it('sends a file, and counts its records', async () => {
@@ -72,22 +73,47 @@ describe('ottla produce', () => {
     )
   })
 
-  it('copies a topic to one with fewer partitions', async () => {
-    await told('topic create wide -p 5')
-    await told('topic create narrow by-key fresh -p 2')
+  it.each([2, 10])('copies five partitions to %i only by the keys', async (count) => {
+    const [source, copy, fresh] = ['source', 'copy', 'fresh'].map((name) => name + count)
+    await told(`topic create ${source} -p 5`)
+    await told(`topic create ${copy} ${fresh} -p ${count}`)
     const input = [...'abcdefghijkl'].map((key) => `${key}:${key}\n`).join('')
-    await told('produce wide -K :', input)
-    await told('produce wide -p 3', '1\n2\n')
-    const json = await all('wide', '-o json')
-    const places = async (topic: string) => (await all(topic, '-f %v%p\\n')).split('\n').sort()
-    expect(await ottla('produce narrow -J', { input: json })).toMatchObject({
-      stdout: 'sent 14 records to narrow\n',
-      stderr: expect.stringContaining('came from partitions that narrow does not have'),
+    await told(`produce ${source} -K :`, input)
+    const json = await all(`${source}`, '-o json')
+    expect(await ottla(`produce ${copy} -J`, { input: json })).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/a producer puts its key .* --repartition .*\(sent 0 records/),
     })
-    expect(await all('narrow', '-p 1 -f %v')).toContain('12')
-    await told('produce by-key -J --repartition', json)
-    await told('produce fresh -K :', input)
-    expect(await places('by-key')).toEqual(expect.arrayContaining(await places('fresh')))
+    await told(`produce ${copy} -J --repartition`, json)
+    await told(`produce ${fresh} -K :`, input)
+    expect(await places(`${copy}`)).toEqual(await places(`${fresh}`))
+  })
+
+  it('keeps the partitions of a copy where its keys belong, or on request', async () => {
+    await told('topic create origin same custom -p 3')
+    await told('produce origin -K :', 'a:a\nb:b\nc:c\nd:d\n')
+    await told('produce origin -p 2', '1\n2\n')
+    await told('produce same -J', await all('origin', '-o json'))
+    expect(await places('same')).toEqual(await places('origin'))
+    await told('produce origin -K : -p 1', 'a:a\nb:b\nc:c\nd:d\n')
+    await told('produce custom -J --keep-partitions', await all('origin', '-o json'))
+    expect(await places('custom')).toEqual(await places('origin'))
+  })
+
+  it('reads back the bytes of values that were printed as JSON', async () => {
+    const json = ['{"id": 9007199254740993, "s": "\\u00e9"}', '"a"', 'null', '1.50', ' [1]', '{\n}']
+    const values = [...json, 'text', '', '"\xff"'].map((text) => Buffer.from(text, 'latin1'))
+    const records = values.map((value) => JSON.stringify({ valueBase64: value.toString('base64') }))
+    await told('produce embedded -J', `${records.join('\n')}\n{"value":null}`)
+    const printed = await all('embedded', '-o json --json-values')
+    expect(printed).toContain(`"headers":{},"valueType":"json","value":${json[0]}}\n`)
+    const lines = printed.trimEnd().split('\n')
+    expect(lines.slice(1).map((line) => JSON.parse(line).value)).toEqual([
+      ...['a', null, 1.5, [1], {}, 'text', '', '"\ufffd"', null],
+    ])
+    await told('produce embedded-copy -J', printed)
+    const format = '-f %V:%v{hex},'
+    expect(await all('embedded-copy', format)).toBe(await all('embedded', format))
   })
 
   it('shows progress after half a second, in one line of a terminal', () => {
@@ -132,6 +158,11 @@ describe('ottla produce --schema', () => {
     expect(await all('avro', '-f %k{hex}|%v{hex},')).toBe(
       '0000000004085a6fc3ab|00000000028280808080808020085a6fc3ab,|,',
     )
+    const printed = await all('avro', '--decode -o json --json-values')
+    expect(printed).toContain('"value":{"id":9007199254740993,"name":"Zoë"}}\n')
+    await told('produce avro-copy -J', printed)
+    const format = '-f %k{hex}|%v{hex},'
+    expect(await all('avro-copy', format)).toBe(await all('avro', format))
   })
 
   it.each([
@@ -164,6 +195,16 @@ describe('ottla produce --schema', () => {
     expect((await ottla('produce strict --schema strict')).stderr).toBe(
       'ottla: the topic _schemas has no subject "strict"; did you mean strict-value?\n',
     )
+  })
+})
+
+it.each([
+  ['sql -f -', 'select 1;\n-- 5 \x80'],
+  ['query create q -f -', 'select 1;\n-- 5 \x80'],
+])('ottla %s names the line of %j that is not UTF-8', async (line, text) => {
+  expect(await ottla(line, { input: [Buffer.from(text, 'latin1')] })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('standard input: line 2 is not valid UTF-8'),
   })
 })
 

@@ -113,17 +113,6 @@ it('stores each ACL once if three load the file into a cluster', async () => {
   expect(await aclsIn(cluster)).toEqual(['+User:ann@* ALL a'])
 })
 
-it('warns if an edit brings ACLs to a broker without an authorizer', async () => {
-  const path = folderWith({ init: 'acls: []' })
-  const init = await readInit(path('init'), QUIET)
-  const broker = await started({ init: path('init'), properties: {} })
-  writeFileSync(path('init'), 'acls: [{ allow: ann, topic: a }]')
-  const warnings = recordedWarnings()
-  await broker.reset({ declared: true })
-  expect(warnings()).toEqual([expect.stringContaining('line 1: the ACLs have no effect')])
-  expect([init.hasAcls, (await init.reread()).hasAcls]).toEqual([false, true])
-})
-
 it.each([
   [{}, ['line 2: the broker has no user anne; did you mean ann?']],
   [{ 'sasl.jaas.config': 'a.PlainLoginModule required user_anne="secret";' }, []],

@@ -61,6 +61,18 @@ it('loads topics and records, with the options of ottla produce', async () => {
   expect(await broker.records('empty')).toEqual([])
 })
 
+it('refuses a copy whose key belongs in another partition, until the file decides', async () => {
+  const copy = 'topic: t, json: true, value: { key: ann, value: v, partition: 0, offset: 0 }'
+  const file = (more: string) =>
+    `topics: [{ name: t, partitions: 50 }]\nrecords: [{ ${copy}${more} }]`
+  const path = folderWith({ refused: file(''), kept: file(', keep-partitions: true') })
+  const broker = await started({})
+  await expect(load(broker, path('refused'))).rejects.toThrow('a producer puts its key into')
+  await expect(textsIn(broker)).rejects.toThrow('there is no topic t')
+  await load(broker, path('kept'))
+  expect(await broker.records('t')).toMatchObject([{ partition: 0 }])
+})
+
 it('registers schemas with references, and brings all back at a reset of what is declared', async () => {
   const path = folderWith({
     'id.proto': 'syntax = "proto3"; message Id { int32 n = 1; }',
@@ -139,20 +151,16 @@ describe('a reset of what is declared', () => {
     'a.txt': 'a',
   }
 
-  it('loads the files as they are now, and warns of other users', async () => {
+  it('loads the files as they are now', async () => {
     const path = folderWith(FILES)
     const broker = await started({ init: path('init.yaml') })
     writeFileSync(path('a.txt'), 'b')
     await broker.reset({ declared: true })
     expect(await textsIn(broker)).toEqual(['b'])
-    const users = 'users: [{ username: ann, password: a }]'
-    writeFileSync(path('init.yaml'), `records: [{ topic: u, value: c }]\n${users}`)
-    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-    onTestFinished(() => warnings.mockRestore())
+    writeFileSync(path('init.yaml'), 'records: [{ topic: u, value: c }]')
     await broker.reset({ declared: true })
     expect(await textsIn(broker, 'u')).toEqual(['c'])
     await expect(textsIn(broker)).rejects.toThrow('there is no topic t')
-    expect(`${warnings.mock.calls}`).toContain('line 2: the users have changed')
   })
 
   it.each([
@@ -161,6 +169,9 @@ describe('a reset of what is declared', () => {
     ['init.yaml', 'topics: [{ name: t, configs: { retention.mss: 1 } }]', 'retention.mss is not'],
     ['init.yaml', 'records: [{ topic: t, value: a, partition: 1 }]', 't has no partition 1'],
     ['init.yaml', 'records: [{ topic: t, file: b.txt }]', 'cannot read'],
+    ['init.yaml', 'users: [{ username: ann, password: a }]', 'line 1: the users have changed'],
+    ['init.yaml', 'acls: [{ allow: ann, topic: a }]', 'line 1: ACLs need an authorizer'],
+    ['init.yaml', Buffer.from('topics: [t]\n# 5 \x80', 'latin1'), 'init.yaml: line 2 is not valid'],
     ['s.avsc', '"strung"', 's.avsc is not valid AVRO'],
   ])('deletes nothing if %s becomes %s', async (name, text, cause) => {
     const path = folderWith(FILES)
@@ -187,11 +198,11 @@ describe('records that retention would delete', () => {
   const OLD = 'line 2: the record in line 4 is older than retention.ms of t'
 
   it.each([
-    ['', 8, OLD],
+    ['', 8, ''],
     ['', 6, ''],
     ['retention.ms: 1000', 1, OLD],
     ['retention.ms: -1', 8, ''],
-    ['cleanup.policy: [compact, delete]', 8, OLD],
+    ['cleanup.policy: [compact, delete], retention.ms: 1000', 8, OLD],
     ['cleanup.policy: compact', 8, ''],
     ['message.timestamp.type: LogAppendTime', 8, ''],
     ['retention.bytes: 0', 0, 'line 1: the records exceed retention.bytes of t'],
@@ -206,6 +217,17 @@ describe('records that retention would delete', () => {
     expect(await load(broker, path('i'))).toEqual(expected)
     // A later start loads no records.
     expect(await load(broker, path('i'))).toEqual([])
+  })
+
+  it('are kept, unless the file sets retention.ms', async () => {
+    const value = '{ value: old, timestamp: 5 }'
+    const topics = 'topics: [{ name: short, configs: { retention.ms: 1000 } }]'
+    const records = ['t', 'short'].map((name) => `{ topic: ${name}, json: true, value: ${value} }`)
+    const broker = await started({})
+    await load(broker, folderWith({ i: `${topics}\nrecords: [${records}]` })('i'))
+    await broker.clock.advance('10m')
+    await expect.poll(() => textsIn(broker, 'short')).toEqual([])
+    expect(await textsIn(broker)).toEqual(['old'])
   })
 
   it('warns of a size at which a segment is deleted', async () => {

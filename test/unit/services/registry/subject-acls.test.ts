@@ -134,14 +134,15 @@ it('SQL applies only its own', async () => {
 })
 
 it.each(['consume --from start --exit --decode', 'topic analyze'])(
-  'ottla %s says that it cannot decode',
+  'ottla %s fails if it cannot decode',
   async (command) => {
     const login = ['mechanism=PLAIN', 'username=ann', 'password=ann-secret']
-    const { stderr } = await tool([
+    const { code, stderr } = await tool([
       ...`${command} ann.orders -b ${gateway.broker.brokers}`.split(' '),
       ...['-Xsecurity.protocol=SASL_PLAINTEXT', ...login.map((pair) => `-Xsasl.${pair}`)],
     ])
-    expect(stderr).toMatch(/not decoded, since the schemas cannot be read: .*AUTHORIZATION/)
+    expect(code).toBe(1)
+    expect(stderr).toMatch(/the schemas cannot be read: .*AUTHORIZATION/)
   },
 )
 
