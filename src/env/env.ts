@@ -371,6 +371,10 @@ export interface Worker extends Thread {
   keepProcessAlive(isKept: boolean): void
   /** Returns how long it has waited for a processor in all; 0 if the system does not tell. */
   processorWaitMs?(): number
+  /** Like `end` for a worker without a job, whose process may then serve another owner. */
+  release?(): void
+  /** True if the process has served another owner. It is ready, and does not say so again. */
+  readonly isReused?: boolean
 }
 
 export interface WorkerOptions {

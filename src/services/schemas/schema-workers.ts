@@ -130,7 +130,7 @@ export class SchemaWorkers {
     this.#isClosed = true
     const tasks = [...this.#running, ...[...this.#queues.values()].flat()]
     this.#queues.clear()
-    for (const worker of this.#workers) this.#end(worker)
+    for (const worker of this.#workers) this.#end(worker, worker.task === undefined)
     for (const task of tasks) task.reject(closed())
   }
 
@@ -181,8 +181,8 @@ export class SchemaWorkers {
     })
     const worker: Slot = {
       child,
-      isReady: false,
-      isUsed: false,
+      isReady: child.isReused === true,
+      isUsed: child.isReused === true,
       task: undefined,
       timer: undefined,
     }
@@ -250,11 +250,12 @@ export class SchemaWorkers {
     this.#dispatch()
   }
 
-  #end(worker: Slot): void {
+  #end(worker: Slot, maySpare = false): void {
     this.#workers.delete(worker)
     worker.task = undefined
     worker.timer?.cancel()
-    worker.child.end()
+    if (maySpare && worker.child.release) worker.child.release()
+    else worker.child.end()
   }
 }
 

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { closingOf } from './process-ending.ts'
 import { scriptWords } from './script-words.ts'
+import { variablesOfChild } from './variables.ts'
 
 /** A child that answers each message with one. It ends when it is released, or with its parent. */
 export interface AskedProcess {
@@ -11,7 +12,7 @@ export interface AskedProcess {
 /** Starts a script of this package, which shares the output of this process. */
 export function startAskedProcess(script: string): AskedProcess {
   // The loaders and debuggers of a test runner are not meant for the child.
-  const { NODE_OPTIONS: _, ...env } = process.env
+  const { NODE_OPTIONS: _, ...env } = variablesOfChild()
   const child = spawn(process.execPath, scriptWords(script), {
     env: { ...env, ELECTRON_RUN_AS_NODE: '1' },
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

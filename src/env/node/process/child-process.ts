@@ -1,5 +1,6 @@
 import { type ChildProcess, fork, spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
+import { variablesOfChild } from './variables.ts'
 
 export interface ChildOptions {
   /** Script to run, usually that of this process. */
@@ -62,7 +63,11 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
     // In its own process group, so that Ctrl-C in the terminal reaches only this process, which
     // then stops its children.
     const stdio = ['ignore', log, log, 'ipc'] as const
-    child = fork(script, [...args], { env: { ...env }, stdio: [...stdio], detached: true })
+    child = fork(script, [...args], {
+      env: variablesOfChild(env),
+      stdio: [...stdio],
+      detached: true,
+    })
   } finally {
     closeSync(log)
   }

@@ -4,6 +4,7 @@ import { getHeapStatistics } from 'node:v8'
 import { bundledScript } from '../../../base/packages.ts'
 import { residentBytes } from '../memory/resident-memory.ts'
 import { type Ending, endingOf, killChild } from './process-ending.ts'
+import { variablesOfChild } from './variables.ts'
 
 /** A child process that has this process's environment and flags, and never outlives it. */
 export interface GuardedProcess {
@@ -37,7 +38,7 @@ export function startGuardedProcess(
   const isLower = heapBytes < getHeapStatistics().heap_size_limit
   const heap = isLower ? [`--max-old-space-size=${Math.floor(heapBytes / 2 ** 20)}`] : []
   const child = spawn(process.execPath, [...flags, ...heap, bundledScript(script)], {
-    env: { ...process.env, ELECTRON_RUN_AS_NODE: '1' },
+    env: { ...variablesOfChild(), ELECTRON_RUN_AS_NODE: '1' },
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     serialization: 'advanced',
     windowsHide: true,

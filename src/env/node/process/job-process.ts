@@ -1,6 +1,7 @@
 import { residentBytes } from '../memory/resident-memory.ts'
 import { type Ending, endingOf, killChild } from './process-ending.ts'
 import { scriptWords } from './script-words.ts'
+import { variablesOfChild } from './variables.ts'
 
 export type { Ending }
 
@@ -64,7 +65,7 @@ export function startJobProcess(
   const child = spawn(process.execPath, [...words, JSON.stringify(own)], {
     env: {
       ...Object.fromEntries(inherited),
-      ...variables,
+      ...variablesOfChild(variables ?? {}),
       TMPDIR: folder,
       TEMP: folder,
       TZ: 'UTC',

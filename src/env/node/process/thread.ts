@@ -1,6 +1,7 @@
 import type { Worker } from 'node:worker_threads'
 import type { StartThread } from '../../env.ts'
 import { warn } from '../terminal/warning.ts'
+import { variablesOfChild } from './variables.ts'
 
 /** Loads the module on first use: most brokers never start a thread, and it takes 0.4 MB. */
 export const workerThreads = () => process.getBuiltinModule('node:worker_threads')
@@ -8,7 +9,7 @@ export const workerThreads = () => process.getBuiltinModule('node:worker_threads
 /** Returns a function that starts threads with this script. They do not keep the process alive. */
 export function threadsOf(script: string): StartThread {
   return (heard, failed) => {
-    const worker = new (workerThreads().Worker)(script)
+    const worker = new (workerThreads().Worker)(script, { env: variablesOfChild() })
     let isEnded = false
     // Only the first failure is reported: 'exit' follows 'error', and by then the owner may have
     // started another thread.
@@ -32,7 +33,7 @@ export function threadsOf(script: string): StartThread {
 
 /** Starts a thread without the loaders and mocks of this one. It does not keep the process alive. */
 export function startBareThread(script: string, workerData?: unknown): Worker {
-  const { NODE_OPTIONS: _, ...env } = process.env
+  const { NODE_OPTIONS: _, ...env } = variablesOfChild()
   const worker = new (workerThreads().Worker)(script, { env, execArgv: [], workerData })
   worker.on('error', ({ message }) => warn(`the thread of ${script} has failed: ${message}`))
   worker.unref()

@@ -3,6 +3,8 @@ import type { StartWorker } from '../../env.ts'
 import { closingOf, killChild } from './process-ending.ts'
 import { processorWaitMsOf } from './processor-wait.ts'
 import { scriptWords } from './script-words.ts'
+import { withSpareWorker } from './spare-workers.ts'
+import { variablesOfChild } from './variables.ts'
 
 // A thread would be cheaper, but its heap limit protects nobody: when one large allocation exceeds
 // it, such as that of a growing array, V8 aborts the whole process.
@@ -12,12 +14,12 @@ const MAX_STDERR_CHARACTERS = 2_000
 /** The time limit of one answer. It ends a worker whose parent has died, and so cannot kill it. */
 const ORPHAN_MS = 30_000
 
-export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed }) => {
+const startProcess: StartWorker = (script, { heapMegabytes, heard, failed }) => {
   // The module is loaded on first use, since most brokers never start a worker.
   const { spawn } = process.getBuiltinModule('node:child_process')
   // The worker must not inherit the loaders, debuggers and limits of a process that embeds the
   // broker, nor its extra certificates, which it has no use for.
-  const { NODE_OPTIONS: _options, NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env
+  const { NODE_OPTIONS: _options, NODE_EXTRA_CA_CERTS: _certificates, ...env } = variablesOfChild()
   const args = [`--max-old-space-size=${heapMegabytes}`, ...scriptWords(script)]
   const child = spawn(process.execPath, args, {
     env: { ...env, ELECTRON_RUN_AS_NODE: '1' },
@@ -63,6 +65,8 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
     end,
   }
 }
+
+export const startWorker = withSpareWorker(startProcess)
 
 /**
  * For the script of a worker: sends `first`, and then the answer to each message. The process ends
