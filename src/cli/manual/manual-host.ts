@@ -12,6 +12,10 @@ import { type Section, sectionsAt, sectionsOf } from './sections.ts'
 export type Answer = { readonly text: string } | { readonly problem: string }
 
 const MAX_MATCHES = 12
+/** A question that has no good match gets so many. */
+const MAX_SUGGESTED = 5
+/** A frequent question that has less of a query's words is about something else. */
+const GOOD_MATCH = 0.8
 /** So few follow an answer, so that it stays on the screen. */
 const MAX_AFTER_ANSWER = 3
 const MAX_EXCERPT_LINES = 2
@@ -52,18 +56,24 @@ export class Manual {
   }
 
   search(query: string): Answer {
-    return this.#list(query, this.#matchesOf(query))
+    return this.#list(query, this.#matchesOf(query), MAX_MATCHES, 'Try a rarer word.')
   }
 
   #matchesOf(query: string): Match[] {
     return search(this.#pages, query, this.#keys.includes(query))
   }
 
-  /** If a frequent question fits best, returns its whole section, and the close runners-up. */
+  /** If a frequent question fits best and well, returns its section and the close runners-up. */
   #answer(query: string): Answer {
     const matches = this.#matchesOf(query)
     const [first, ...others] = matches
-    if (first === undefined || !QUESTIONS.test(first.page.path)) return this.#list(query, matches)
+    if (
+      first === undefined ||
+      !QUESTIONS.test(first.page.path) ||
+      first.headingShare < GOOD_MATCH
+    ) {
+      return this.#list(query, matches, MAX_SUGGESTED, 'Put --search before your words.')
+    }
     const close = others.filter(({ score }) => score > first.score / 2).slice(0, MAX_AFTER_ANSWER)
     const parts = [
       this.#sectionsText(first.page, [first.section]),
@@ -73,15 +83,15 @@ export class Manual {
     return { text: parts.join('\n') }
   }
 
-  #list(query: string, matches: readonly Match[]): Answer {
+  #list(query: string, matches: readonly Match[], maxCount: number, advice: string): Answer {
     if (matches.length === 0) {
       const names = [...this.#commands, ...this.#pages.map(({ name }) => name)]
       const hint = didYouMean(query, names, '; ottla help manual lists the pages')
       return { problem: `no command or page has "${query}"${hint}` }
     }
-    const parts = matches.slice(0, MAX_MATCHES).map((match) => this.#matchText(match))
-    if (matches.length > MAX_MATCHES) {
-      parts.push(this.#note(`${matches.length - MAX_MATCHES} more match. Try a rarer word.`))
+    const parts = matches.slice(0, maxCount).map((match) => this.#matchText(match))
+    if (matches.length > maxCount) {
+      parts.push(this.#note(`${matches.length - maxCount} more match. ${advice}`))
     }
     return { text: parts.join('\n') }
   }

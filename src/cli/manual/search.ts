@@ -9,6 +9,8 @@ export interface Match {
   /** The sentence, row or line of code that has most of the words. */
   readonly excerpt: string
   readonly score: number
+  /** How much of the query the heading has, from 0 to 1. Rare words count more. */
+  readonly headingShare: number
 }
 
 /** Each section below the title of these pages answers one frequent question. */
@@ -65,9 +67,10 @@ export function search(pages: readonly Page[], query: string, isKey: boolean): M
     const damping = 0.3 + (0.9 * text.length) / USUAL_LENGTH
     const inText = weighed((at) => counts[at]! / (counts[at]! + damping))
     // A question is in the words of those who ask it, so it counts twice.
-    const inHeading = shareIn(section.heading) * (QUESTIONS.test(page.path) ? 2 : 1)
+    const headingShare = shareIn(section.heading)
+    const inHeading = headingShare * (QUESTIONS.test(page.path) ? 2 : 1)
     const score = 2 * inText + best + inHeading + shareIn(title) / 2
-    return [{ page, title, section, excerpt, score: score * weightOf(page, isKey) }]
+    return [{ page, title, section, excerpt, headingShare, score: score * weightOf(page, isKey) }]
   })
   return matches.sort((a, b) => b.score - a.score)
 }

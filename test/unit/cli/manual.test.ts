@@ -137,6 +137,12 @@ describe('a search', () => {
     expect(lookUp('faq')).toMatch(/^# Questions on a quorum/)
   })
 
+  it('only lists a frequent question whose heading lacks a word of the query', () => {
+    expect(commandsIn(lookUp('quorum size'))).toContain('nodes#what-is-a-quorum')
+    expect(commandsIn(lookUp('most nodes'))[0]).toBe('nodes#what-is-a-quorum')
+    expect(lookUp('most nodes')).not.toContain('## What')
+  })
+
   it('for a key leaves out the questions', () => {
     expect(commandsIn(lookUp('node.id'))).toEqual(['operating/cluster'])
   })
