@@ -73,6 +73,8 @@ export interface StartFlags {
   readonly readyLines: keyof typeof READY_LINES | undefined
   /** The variables that get the address besides the usual ones. */
   readonly addressNames: readonly string[]
+  /** The variables that may lead the program to other servers. */
+  readonly keptNames: readonly string[]
   readonly detach: boolean
 }
 

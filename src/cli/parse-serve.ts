@@ -164,6 +164,7 @@ function flagsOf(command: StartCommand, parsed: ParsedOptions): StartFlags {
     readyFile: one('ready-file'),
     readyLines: parsed.choice('ready-lines', ['kafka', 'redpanda']),
     addressNames: parsed.all('env').map(variableName),
+    keptNames: parsed.all('keep-env'),
     detach: parsed.has('detach'),
   }
   for (const name of ['env-file', 'profile'].filter((each) => parsed.has(each))) {

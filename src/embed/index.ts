@@ -11,10 +11,10 @@ import type {
   StartClusterOptions,
   TestIsolation,
 } from './contract/contract.ts'
-import { BYTES, COUNT, FLAG, listOf, objectOf, required, TEXT } from './options/checked-options.ts'
+import { BYTES, COUNT, listOf, objectOf, required, TEXT } from './options/checked-options.ts'
+import { NEW_BROKER_OPTIONS } from './options/new-broker.ts'
 import { checkedArguments } from './options/signatures.ts'
 import { START_OPTIONS } from './options/start-options.ts'
-import { PROPERTIES, TOPICS } from './options/topic-fields.ts'
 import { RunningBroker } from './running/running-broker.ts'
 import { RunningCluster } from './running/running-cluster.ts'
 import type { KafkaParts } from './running/running-kafka.ts'
@@ -33,7 +33,7 @@ const OF_CONNECTION = objectOf<ConnectBrokerOptions>({
   adminUrl: TEXT,
   ca: TEXT,
   user: objectOf({ username: required(TEXT), password: required(TEXT) }),
-  newBroker: objectOf({ topics: TOPICS, properties: PROPERTIES, anyReplicationFactor: FLAG }),
+  newBroker: objectOf(NEW_BROKER_OPTIONS),
 })
 
 /**

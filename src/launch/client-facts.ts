@@ -1,7 +1,7 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { usesSasl, usesTls } from '../config/listeners.ts'
 import { type UserPassword, usersOf } from '../config/users.ts'
-import { listenerOf } from './access-rule.ts'
+import { isGuarded, listenerOf } from './access-rule.ts'
 import { runLoginOf } from './run-login.ts'
 import type { ServiceUrls } from './table.ts'
 import {
@@ -36,7 +36,8 @@ function registryUserOf(config: BrokerConfig): UserPassword | undefined {
   if (config.get('ottla.schema.registry.port') === null) return undefined
   if (REGISTRY_GUARDS.some((key) => config.get(key))) return undefined
   // A client with a certificate needs no password.
-  const hasCertificates = listenerOf(config, 'registry')?.securityProtocol === 'SSL'
+  const listener = listenerOf(config, 'registry')
+  const hasCertificates = listener?.securityProtocol === 'SSL' && isGuarded(config, listener)
   return hasCertificates ? undefined : runLoginOf(config, 'registry')
 }
 

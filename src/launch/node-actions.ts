@@ -1,7 +1,15 @@
 // What a test can do to a node: with `ottla cluster`, and through the admin port.
 import { errorText } from '../base/error-text.ts'
 
-export const NODE_ACTIONS = ['kill', 'pause', 'resume', 'restart', 'isolate', 'heal'] as const
+export const NODE_ACTIONS = [
+  'kill',
+  'stop',
+  'pause',
+  'resume',
+  'restart',
+  'isolate',
+  'heal',
+] as const
 export type NodeAction = (typeof NODE_ACTIONS)[number]
 
 export type NodeState = 'starting' | 'running' | 'paused' | 'isolated' | 'stopped'
@@ -28,6 +36,7 @@ export class ActionRefused extends Error {
 
 const NEEDED_STATES = {
   kill: ['starting', 'running', 'paused', 'isolated'],
+  stop: ['starting', 'running', 'paused', 'isolated'],
   pause: ['running', 'isolated'],
   resume: ['paused'],
   isolate: ['running'],

@@ -30,6 +30,8 @@ export interface LocalNode {
   readonly clock: Clock
   /** Opens a connection to this node's broker that needs no login. */
   readonly connect: () => Socket | Promise<Socket>
+  /** The same for the node with an id, or for any, if all nodes are in this process. */
+  readonly connectTo?: ((nodeId: number | undefined) => Socket) | undefined
   /** Returns the broker's incarnation id, or undefined until the node is registered. */
   readonly incarnationId: () => string | undefined
 }
@@ -44,7 +46,7 @@ const BOOTSTRAP = 'this-node:1'
  * others as this node does, so that a service needs no credentials. Rejects with `ConfigError`.
  */
 export async function nodeClientOptions(
-  { env, config, clock, connect, incarnationId }: LocalNode,
+  { env, config, clock, connect, connectTo, incarnationId }: LocalNode,
   service?: Service,
 ): Promise<KafkaClientOptions> {
   const world = {
@@ -64,10 +66,10 @@ export async function nodeClientOptions(
   return {
     world,
     settings: own ?? (await settingsOf(new Map())),
-    dial: async (node) =>
-      (node.id ?? nodeId) === nodeId
-        ? { socket: await connect(), authenticate: undefined }
-        : dialOther(node),
+    dial: async (node) => {
+      if (connectTo === undefined && (node.id ?? nodeId) !== nodeId) return dialOther(node)
+      return { socket: connectTo?.(node.id) ?? (await connect()), authenticate: undefined }
+    },
   }
 }
 

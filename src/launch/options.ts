@@ -58,7 +58,12 @@ export const OPTIONS = {
   env: {
     short: 'e',
     argument: 'NAME',
-    doc: 'give PROGRAM the address in this variable too; repeatable',
+    doc: "give PROGRAM the address in this variable too, or the registry's if the name says so; repeatable",
+    refused: { serve: NO_PROGRAM, cluster: NO_PROGRAM },
+  },
+  'keep-env': {
+    argument: 'NAME',
+    doc: 'leave PROGRAM this variable, although it leads to another broker or registry; repeatable',
     refused: { serve: NO_PROGRAM, cluster: NO_PROGRAM },
   },
   'in-process': {

@@ -24,10 +24,10 @@ import type {
 } from './declared-access.ts'
 import { limitMetrics, watchLimits } from './limit-reports.ts'
 import type { LocalBroker } from './local-broker.ts'
-import { nodeClientOptions } from './node-client.ts'
+import { type LocalNode, nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
 import type { registryOfVariables as RegistryOfVariables } from './registry-variables.ts'
-import { withRunLogin } from './run-login.ts'
+import { ofRegistry } from './run-login.ts'
 import { addAuditing } from './service-audit.ts'
 import type { Standalone } from './standalone.ts'
 import { SERVICES, type Service, type ServiceRow, type ServiceUrls, serviceNamed } from './table.ts'
@@ -69,7 +69,9 @@ type HostContext = Omit<ServiceContext, 'client'> & {
   readonly clients: KafkaClientOptions
 }
 
-export interface HostingNode extends Pick<ServiceContext, 'env' | 'config'> {
+export interface HostingNode
+  extends Pick<ServiceContext, 'env' | 'config'>,
+    Pick<LocalNode, 'connectTo'> {
   /** The clock for the timeouts of connections, which tests do not stop. */
   readonly clock: Clock
   readonly broker: LocalBroker
@@ -79,11 +81,11 @@ export interface HostingNode extends Pick<ServiceContext, 'env' | 'config'> {
 /** Starts the named services for a broker of this node. Rejects with `ConfigError`. */
 export async function startBesideBroker(
   names: readonly Service['name'][],
-  { env, config, clock, broker, startWorker = startProcess }: HostingNode,
+  { env, config, clock, broker, connectTo, startWorker = startProcess }: HostingNode,
 ): Promise<RunningServices> {
   const audit = config.get('ottla.audit.log.enable') ? new AuditLog(env.logger, clock) : undefined
   const { connect, incarnationId, whyNotReady, topicVersion } = broker
-  const node = { env, config, clock, connect, incarnationId }
+  const node = { env, config, clock, connect, connectTo, incarnationId }
   const review = new StateReview(new KafkaClient(await nodeClientOptions(node)), config, env.logger)
   // The registry writes through the shared cache, and may have a login of its own for that.
   const registry = names.includes('registry') ? serviceNamed('registry') : undefined
@@ -94,7 +96,7 @@ export async function startBesideBroker(
     const lent = new BrokerSecurity(broker, config, clock, { isForMqtt: service.name === 'mqtt' })
     const listener = listenerOf(config, service.name)
     const security =
-      service === registry ? withRunLogin(lent.of(listener), config) : lent.of(listener)
+      service === registry ? ofRegistry(lent.of(listener), config) : lent.of(listener)
     const ports = { env: { ...env, readiness: whyNotReady }, security }
     const context = {
       config,

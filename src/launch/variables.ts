@@ -10,6 +10,8 @@ export interface ClientFacts {
   readonly user?: UserPassword | undefined
   /** The login for the URL of the Schema Registry, if it needs one. */
   readonly registryUser?: UserPassword | undefined
+  /** The URL of each node's registry, in a cluster. */
+  readonly registryUrls?: readonly string[]
   /** Whether the Event Hubs gateway has TLS. */
   readonly hasTls?: boolean | undefined
   /** The default project of the Pub/Sub gateway. */
@@ -21,6 +23,8 @@ export const REGISTRY_GUARDS = [
   'ottla.schema.registry.listener',
   'ottla.schema.registry.acls.enable',
 ] as const
+
+const REGISTRY_LIST = 'SCHEMA_REGISTRY_URLS'
 
 /** If one of these variables is set, the AWS SDKs find credentials without a metadata address. */
 const AWS_LOGINS = [
@@ -45,7 +49,7 @@ export function addressVariables(urls: ServiceUrls): Record<string, string> {
 export function brokerVariables(
   bootstrapServers: string,
   urls: ServiceUrls,
-  { user, registryUser, project, hasTls }: ClientFacts,
+  { user, registryUser, registryUrls = [], project, hasTls }: ClientFacts,
   inherited: Variables,
 ): Record<string, string> {
   const variables: Record<string, string> = {
@@ -56,6 +60,10 @@ export function brokerVariables(
       ...urls,
       registry: urls.registry && withLogin(urls.registry, registryUser),
     }),
+  }
+  if (urls.registry !== undefined && (registryUrls.length > 0 || inherited[REGISTRY_LIST])) {
+    const all = registryUrls.length > 0 ? registryUrls : [urls.registry]
+    variables[REGISTRY_LIST] = all.map((url) => withLogin(url, registryUser)).join(',')
   }
   // Ottla's own commands would prefer an inherited OTTLA_BROKERS to KAFKA_BROKERS.
   if (inherited['OTTLA_BROKERS'] !== undefined) variables['OTTLA_BROKERS'] = bootstrapServers

@@ -155,6 +155,7 @@ function nodesHere(
     logOf,
     warn: (text) => screen.warn(text),
     adminPort: flags.adminPort,
+    hasOtherRegistry: planned.registries.length > 0,
     isControlled: true,
     losesMemory: true,
     changed: (id, what) => screen.event(`node ${id} ${what}`),

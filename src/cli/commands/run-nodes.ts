@@ -1,7 +1,9 @@
 // Starts the nodes of `ottla run`, all in this process.
+import { hostPort } from '../../base/host-port.ts'
 import type { NodesHere } from '../../embed/running/nodes-here.ts'
 import { NotYet, poll } from '../../env/until.ts'
 import { FirstClient } from '../../launch/first-client.ts'
+import { observedHttp } from '../../launch/observed-http.ts'
 import type { ServiceUrls } from '../../launch/table.ts'
 import type { LogLevel, StartFlags } from '../options.ts'
 import { clientPorts } from './announce.ts'
@@ -25,6 +27,8 @@ export interface Clusters {
   /** The lines of the ready file. The program is told the first. */
   readonly addresses: readonly string[]
   readonly serviceUrls: ServiceUrls
+  /** The addresses of all listeners and registries. */
+  readonly ownAddresses: readonly string[]
   /** Resolves when a node has failed, which is in the log then. */
   readonly failed: Promise<void>
   /** Resolves to whether a client has used a broker or a service. */
@@ -62,6 +66,7 @@ async function startPlanned(
   const firstClient = new FirstClient()
   const firstClientOfAdded = new FirstClient()
   const { promise: failed, resolve: fail } = Promise.withResolvers<void>()
+  const hasRegistries = plans.some(({ registries }) => registries.length > 0)
   const prepare = (each: Planned) => {
     // Clients can change the log level of each node.
     const logs = new Map([[each.plan.nodes[0]!.id, log]])
@@ -71,6 +76,7 @@ async function startPlanned(
       configuration: each,
       adminPort: each === planned ? flags.adminPort : undefined,
       hasProgram: true,
+      hasOtherRegistry: hasRegistries,
       firstClient,
       firstClientOfAdded,
       isControlled: isControlled(flags),
@@ -84,14 +90,15 @@ async function startPlanned(
   const onRequest = () => {
     firstClient.hasCome = true
   }
-  const hasRegistries = plans.some(({ registries }) => registries.length > 0)
   const [registries] = await Promise.all([
     hasRegistries
       ? import('./composed.ts').then((it) => it.startRegistries(plans, note, onRequest))
       : undefined,
     ...all.map((cluster) => cluster.start(() => untilReady(cluster.here, note))),
   ])
-  const [first] = all[0]!.here.brokers
+  const { here } = all[0]!
+  if (planned.registries.length === 0) await here.startRegistry(observedHttp(onRequest))
+  const [first] = here.brokers
   const addresses = plan.whole
     ? [plan.whole.brokers.join()]
     : clientPorts(first!.broker!).map((it) => it.address)
@@ -101,7 +108,12 @@ async function startPlanned(
     all,
     planned,
     addresses,
-    serviceUrls: { ...first?.services?.urls, ...(registry && { registry }) },
+    serviceUrls: { ...here.serviceUrls, ...(registry && { registry }) },
+    ownAddresses: [
+      ...addresses.flatMap((it) => it.split(',')),
+      ...all.flatMap(addressesOf),
+      ...(registries?.urls ?? []),
+    ],
     failed,
     hasHadClient: async () =>
       firstClient.hasCome ||
@@ -115,6 +127,12 @@ async function startPlanned(
       readyFile.remove()
     },
   }
+}
+
+function addressesOf({ here }: CommandNodes): string[] {
+  const listeners = here.brokers.flatMap(({ broker }) => broker?.listeners ?? [])
+  const registries = here.services.flatMap(({ urls }) => urls.registry ?? [])
+  return [...listeners.map(({ host, port }) => hostPort(host, port)), ...registries]
 }
 
 /** Reports whether the program can act on the nodes with `ottla cluster`. */

@@ -10,10 +10,12 @@ import { brokerVariables } from '../../launch/variables.ts'
 import { CONTROL_VARIABLE } from '../local-cluster/cluster-file.ts'
 import type { StartFlags } from '../options.ts'
 import type { Program } from '../parse-serve.ts'
+import { UsageError } from '../usage-error.ts'
 import { readyLinesOf } from './announce.ts'
 import { JvmProject, withAdminPort } from './embedded-kafka.ts'
 import { complain } from './failure.ts'
 import { detachedSelf, reportReady } from './instances/own-instance.ts'
+import { isOfRegistry, namesLeadingElsewhere, refusalOf } from './other-brokers.ts'
 import { exitWith, printVerdict } from './output.ts'
 import { type Clusters, isControlled, startClusters } from './run-nodes.ts'
 import type { CommandNodes } from './start.ts'
@@ -28,9 +30,6 @@ const NOT_FOUND = 127
 const NOT_RUNNABLE = 126
 const STOP_SIGNALS = ['SIGTERM', 'SIGKILL'] as const
 const USUAL_PORT = 9092
-/** The names under which applications usually find a cluster or its registry. */
-const ADDRESS =
-  /(^|_)((KAFKA|OTTLA)_(BROKER(_LIST|_URL)?|URL|HOST|SERVER)|BOOTSTRAP_?SERVER|SCHEMA_REGISTRY_URL)S?$/
 
 /**
  * Runs a program with a broker. Signals are passed on to the program, and the broker stops when the
@@ -45,15 +44,10 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   const [servers = ''] = addresses
   const first = clusters.all[0]!
   const refusals = clusters.all.map(({ nodes }) => watchRefusals(nodes))
-  const facts = clientFacts(first.here.view.running[0]!.config)
-  const given: Variables = {
-    // An inherited address would let the tests reset another broker.
-    OTTLA_ADMIN_URL: first.adminUrlForRun,
-    ...(isControlled(flags) && { [CONTROL_VARIABLE]: await controlOf(first) }),
-    ...brokerVariables(servers, serviceUrls, facts, variables),
-    ...Object.fromEntries(flags.addressNames.map((name) => [name, servers])),
-  }
-  addressNotes(variables, given, servers).forEach(note)
+  const given = await variablesFor(flags, clusters, note).catch(async (error: unknown) => {
+    await clusters.stop()
+    throw error
+  })
   if (variables['OTTLA_ADMIN_URL'] && first.adminUrl === undefined) {
     note(
       'the program does not get your OTTLA_ADMIN_URL; --admin-port 0 gives it that of this broker',
@@ -117,23 +111,42 @@ async function conclude({ all }: Clusters, hasHadClient: boolean, hasPassed: boo
 }
 
 /**
- * Returns notes that name the inherited address variables that are replaced, and those through
- * which the program could reach a real cluster. Values are not shown, since they may contain
- * passwords.
+ * Resolves to the variables that lead the program to this run. Rejects with `UsageError` if one of
+ * the shell would lead it elsewhere.
  */
-function addressNotes(inherited: Variables, given: Variables, servers: string): string[] {
-  const names = Object.keys(inherited).filter((name) => ADDRESS.test(name) && inherited[name])
-  const replaced = names.filter((name) => given[name] === servers && inherited[name] !== servers)
-  const port = servers.replace(/^[^,]*(:\d+)(,.*)?$/, '$1')
-  const isOurs = (value = '') => value === servers || value === `localhost${port}`
-  const elsewhere = names.filter((name) => !(name in given) && !isOurs(inherited[name]))
-  const notes = [
-    [replaced, `the program gets ${servers} in place of your`],
-    [elsewhere, 'warning: the program may reach other servers through'],
-  ] as const
-  return notes.flatMap(([some, text]) =>
-    some.length === 0 ? [] : `${text} ${some.sort().join(', ')}`,
-  )
+async function variablesFor(flags: StartFlags, clusters: Clusters, note: (text: string) => void) {
+  const inherited = process.env
+  const [servers = ''] = clusters.addresses
+  const first = clusters.all[0]!
+  const { view, registryUrls } = first.here
+  const facts = { ...clientFacts(view.running[0]!.config), registryUrls }
+  const usual = brokerVariables(servers, clusters.serviceUrls, facts, inherited)
+  const registry = usual['SCHEMA_REGISTRY_URL']
+  const addressFor = (name: string) => {
+    if (!isOfRegistry(name)) return servers
+    if (registry !== undefined) return registry
+    throw new UsageError(`--env ${name} needs --with registry`)
+  }
+  const own = {
+    ...usual,
+    ...Object.fromEntries(flags.addressNames.map((it) => [it, addressFor(it)])),
+  }
+  const twice = flags.keptNames.find((name) => name in own)
+  if (twice !== undefined) {
+    throw new UsageError(`--keep-env cannot keep ${twice}, which gets the address of this run`)
+  }
+  const others = namesLeadingElsewhere(inherited, clusters.ownAddresses)
+  const refused = others.filter((name) => !(name in own) && !flags.keptNames.includes(name))
+  if (refused.length > 0) throw new UsageError(refusalOf(refused, registry !== undefined))
+  const replaced = others.filter((name) => own[name] === servers)
+  if (replaced.length > 0)
+    note(`the program gets ${servers} in place of your ${replaced.join(', ')}`)
+  return {
+    // An inherited address would let the tests reset another broker.
+    OTTLA_ADMIN_URL: first.adminUrlForRun,
+    ...(isControlled(flags) && { [CONTROL_VARIABLE]: await controlOf(first) }),
+    ...own,
+  }
 }
 
 /** Returns notes for a suite that has skipped its tests, or has looked for Kafka elsewhere. */

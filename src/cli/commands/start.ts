@@ -41,6 +41,8 @@ export interface CommandHost {
   readonly adminPort?: number | undefined
   /** Whether the admin port is for a program that this command starts. */
   readonly hasProgram?: boolean
+  /** Whether a registry runs beside the nodes, as one of a Compose file does. */
+  readonly hasOtherRegistry?: boolean
   readonly earlyPorts?: EarlyPorts | undefined
   readonly firstClient?: FirstClient
   /** The same for the brokers that the admin port adds. */
@@ -188,10 +190,10 @@ export class CommandNodes {
   }
 
   async #openAdminPort(): Promise<void> {
-    const { adminPort, hasProgram, logOf } = this.#host
+    const { adminPort, logOf } = this.#host
     if (adminPort === undefined || this.instruments === undefined) return
     const { AdminPort } = await import('../../embed/admin/admin-port.ts')
-    this.#admin = new AdminPort(adminPort, this.#config, this.instruments, hasProgram)
+    this.#admin = new AdminPort(adminPort, this.#config, this.instruments, this.#host)
     this.adminUrl = await this.#admin.open(logOf(this.nodes[0]!.id).logger, this.here)
   }
 

@@ -53,6 +53,13 @@ export const securityKeys = {
     listedIfSet: true,
     doc: 'For tests: with this password, the name ottla-run may do everything on the admin port and in the Schema Registry. If these need a login, ottla run and the library choose one, and put it into their URLs.',
   },
+  'ottla.run.login.required': {
+    type: 'boolean',
+    scope: 'node',
+    default: false,
+    listedIfSet: true,
+    doc: 'For tests: whether the Schema Registry asks for the login of ottla.run.password although its listener asks for none. An admin port with a login sets this for the brokers that it adds.',
+  },
   'ottla.loopback.https.enable': {
     type: 'boolean',
     scope: 'node',

@@ -3,10 +3,15 @@ import { namesPath } from '../../config/broker-config.ts'
 import { commandLineSetting } from '../../config/settings.ts'
 import { warn } from '../../env/node/terminal/warning.ts'
 import { HttpError } from '../../http/http-error.ts'
-import { MAX_NODES } from '../../launch/options.ts'
-import type { EmbeddedBroker, EmbeddedCluster, StartBrokerOptions } from '../contract/contract.ts'
-import { COUNT, FLAG, type OptionKinds, TEXT } from '../options/checked-options.ts'
-import { PROPERTIES, TOPICS } from '../options/topic-fields.ts'
+import type {
+  EmbeddedBroker,
+  EmbeddedCluster,
+  EmbeddedKafka,
+  NewBrokerOptions,
+  StartBrokerOptions,
+} from '../contract/contract.ts'
+import { type OptionKinds, TEXT } from '../options/checked-options.ts'
+import { NEW_BROKER_OPTIONS } from '../options/new-broker.ts'
 import { RunningKafka } from '../running/running-kafka.ts'
 import { KeptSnapshots } from './kept-snapshots.ts'
 
@@ -17,21 +22,18 @@ export type AdministeredKafka = EmbeddedBroker | EmbeddedCluster
 /** Starts a cluster of so many nodes, or else a broker. */
 type Start = (options: StartBrokerOptions & { brokers?: number }) => Promise<AdministeredKafka>
 
-type NewBroker = Pick<StartBrokerOptions, 'topics' | 'properties' | 'anyReplicationFactor'> & {
+interface NewBroker extends NewBrokerOptions {
   /** The name of a snapshot that the admin port has kept. */
   readonly snapshot?: string
-  readonly brokers?: number
 }
 
-export const NEW_BROKER: OptionKinds<NewBroker> = {
-  topics: TOPICS,
-  properties: PROPERTIES,
-  snapshot: TEXT,
-  brokers: {
-    is: `a number from 1 to ${MAX_NODES}`,
-    accepts: (value) => COUNT.accepts(value) && Number(value) >= 1 && Number(value) <= MAX_NODES,
-  },
-  anyReplicationFactor: FLAG,
+export const NEW_BROKER: OptionKinds<NewBroker> = { ...NEW_BROKER_OPTIONS, snapshot: TEXT }
+
+/** What clients need to reach an added broker. */
+interface Added extends Pick<EmbeddedKafka, 'bootstrapServers'> {
+  readonly id: string
+  readonly schemaRegistryUrl: string | undefined
+  readonly ca: string | undefined
 }
 
 /**
@@ -59,15 +61,11 @@ export class AdminBrokers {
     return broker
   }
 
-  list(): { id: string; bootstrapServers: string }[] {
-    return [...this.#others].map(([id, { bootstrapServers }]) => ({ id, bootstrapServers }))
+  list(): Added[] {
+    return [...this.#others].map(([id, broker]) => added(id, broker))
   }
 
-  async add({
-    snapshot,
-    brokers = 1,
-    ...options
-  }: NewBroker): Promise<{ id: string; bootstrapServers: string }> {
+  async add({ snapshot, brokers = 1, ...options }: NewBroker): Promise<Added> {
     if (this.#nodeCount + brokers > MAX_BROKERS) {
       throw new HttpError(400, `the limit of ${MAX_BROKERS} brokers is reached`)
     }
@@ -86,7 +84,7 @@ export class AdminBrokers {
     this.#others.set(id, broker)
     const [ours, theirs] = [this.main, broker].map(RunningKafka.chaosAndCheckOf)
     if (theirs !== undefined) ours?.include(theirs)
-    return { id, bootstrapServers: broker.bootstrapServers }
+    return added(id, broker)
   }
 
   async remove(id: string): Promise<void> {
@@ -104,6 +102,10 @@ export class AdminBrokers {
     // A broker with a check of its own rejects with its findings, and nobody is left to hear them.
     await Promise.all(removals.map((removal) => removal.catch((error) => warn(errorText(error)))))
   }
+}
+
+function added(id: string, { bootstrapServers, schemaRegistryUrl, ca }: EmbeddedKafka): Added {
+  return { id, bootstrapServers, schemaRegistryUrl, ca }
 }
 
 /** The keys that give connectors the variables or credentials of the process. */

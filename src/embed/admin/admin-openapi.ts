@@ -37,7 +37,15 @@ const TIME = whole({ nowMs: LONG })
 
 const SCHEMAS = {
   Error: whole({ error: TEXT }),
-  Broker: whole({ id: TEXT, bootstrapServers: TEXT }),
+  Broker: whole(
+    { id: TEXT, bootstrapServers: TEXT },
+    {
+      schemaRegistryUrl: about("The broker's own registry, with a login if it needs one.", TEXT),
+      ca: about('With tls, the PEM certificate that clients must trust.', TEXT),
+    },
+  ),
+  Node: whole({ id: INTEGER, bootstrapServers: TEXT, state: TEXT }),
+  Offset: whole({ topic: TEXT, partition: INTEGER, offset: LONG }),
   Topic: object({ name: TEXT, partitions: INTEGER, replicationFactor: INTEGER, configs: CONFIGS }),
   Schema: object({
     schema: { type: ['string', 'object', 'array'] },
@@ -137,12 +145,14 @@ const FIELDS: Fields = {
   limit: about('The most records to read.', INTEGER),
   name: TEXT,
   nth: about('Applies only to this matching request, counted from 1.', INTEGER),
+  offsets: listOf(ref('Offset')),
   partition: INTEGER,
   probability: NUMBER,
   properties: CONFIGS,
   quietMs: about('How long no client may have got, written or committed a record.', INTEGER),
   recorder: about('Also clears the recorder.', BOOLEAN),
   records: listOf(anyOf(about('A value.', TEXT), ref('NewRecord'))),
+  schemaRegistry: about('Starts a registry. Default: true if the first broker has one.', BOOLEAN),
   scope: about('What the error fails. Default: request.', {
     enum: ['request', 'partition'],
     ...TEXT,
@@ -151,8 +161,10 @@ const FIELDS: Fields = {
   state: about('Default: Stable.', STATE),
   timeoutMs: about('Default: 10,000.', NUMBER),
   times: about('How often the rule applies at most.', INTEGER),
+  tls: about('Encrypts connections, with a new certificate.', BOOLEAN),
   topic: TEXT,
   topics: listOf(anyOf(TEXT, ref('Topic'))),
+  users: listOf(whole({ username: TEXT, password: TEXT }, { mechanism: TEXT })),
   valueSchema: anyOf(about('A subject.', TEXT), ref('Schema')),
   waitForCommits: about('With false, a group has finished once it has fetched all.', BOOLEAN),
   waitForConsumers: about('With false, the records are stored even during a rebalance.', BOOLEAN),
@@ -185,6 +197,20 @@ const OPERATIONS: Readonly<Record<string, [id: string, summary: string, response
   'POST /topics/:name/consumers/wait': ['waitForConsumer', 'Waits until a record would be read.'],
   'POST /groups/:name/wait': ['waitForGroup', 'Waits for a state of the group.', ref('Group')],
   'POST /groups/:name/caught-up': ['caughtUp', 'Waits until the group has no lag.'],
+  'GET /groups/:name/offsets': [
+    'groupOffsets',
+    'Returns the committed offsets of the group.',
+    listOf(ref('Offset')),
+  ],
+  'POST /groups/:name/offsets': [
+    'setGroupOffsets',
+    'Moves the offsets of a group without members.',
+  ],
+  'GET /groups/:name/coordinator': [
+    'coordinatorOf',
+    'Returns the node that coordinates the group.',
+    ref('Node'),
+  ],
   'GET /snapshots': [
     'listSnapshots',
     'Lists snapshots.',
@@ -193,11 +219,7 @@ const OPERATIONS: Readonly<Record<string, [id: string, summary: string, response
   'POST /snapshots': ['takeSnapshot', 'Saves all data under a name.'],
   'POST /snapshots/:name/restore': ['restoreSnapshot', 'Replaces all data with a snapshot.'],
   'DELETE /snapshots/:name': ['removeSnapshot', 'Removes a snapshot.'],
-  'GET /nodes': [
-    'listNodes',
-    'Lists the nodes.',
-    listOf(whole({ id: INTEGER, bootstrapServers: TEXT, state: TEXT })),
-  ],
+  'GET /nodes': ['listNodes', 'Lists the nodes.', listOf(ref('Node'))],
   'GET /faults': ['listFaults', 'Lists the faults that have fired.', listOf(ref('FiredFault'))],
   'DELETE /faults': ['clearFaults', 'Removes all fault rules.'],
   'POST /faults': ['addFault', 'Adds a fault rule.', whole({ rule: INTEGER })],

@@ -15,7 +15,7 @@ import type { FirstClient } from '../../launch/first-client.ts'
 import { brokerInProcess } from '../../launch/local-broker.ts'
 import { LOOPBACK } from '../../launch/node-settings.ts'
 import { openProbePort } from '../../launch/probes.ts'
-import { runLoginOf, withRunLogin } from '../../launch/run-login.ts'
+import { registryAccessLike, runLoginOf, withRunLogin } from '../../launch/run-login.ts'
 import { ServiceAudit } from '../../launch/service-audit.ts'
 import { withLogin } from '../../launch/variables.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
@@ -44,16 +44,25 @@ const INHERITED = [
   'ottla.check.fail',
   'ottla.connect.allowed.folders',
   'ottla.connect.allowed.files',
+  'ottla.schema.registry.compatibility.level',
+  'ottla.schema.registry.mode.mutability',
   ...LENDING_KEYS,
 ] as const
 const AUDIT = 'ottla.audit.log.enable'
+
+interface PortOwner {
+  /** Whether the port is for the tests that this process starts, which get `urlForRun`. */
+  readonly hasProgram?: boolean | undefined
+  /** Whether a registry runs beside the nodes. */
+  readonly hasOtherRegistry?: boolean | undefined
+}
 
 /** An HTTP port with which tests in other processes control the nodes. */
 export class AdminPort {
   /** The nodes must be started with these instruments. */
   readonly instruments: Instruments
   readonly #port: number
-  readonly #isForRun: boolean
+  readonly #owner: PortOwner
   readonly #config: BrokerConfig
   /** If there is one, the port has its address, TLS and users, and callers need ALTER on the cluster. */
   readonly #listener: ListenerConfig | undefined
@@ -66,13 +75,12 @@ export class AdminPort {
   #brokers: AdminBrokers | undefined
   #http: HttpPort | undefined
 
-  /** With `isForRun`, the port is for the tests that this process starts, which get `urlForRun`. */
-  constructor(port: number, config: BrokerConfig, instruments: Instruments, isForRun = false) {
+  constructor(port: number, config: BrokerConfig, instruments: Instruments, owner: PortOwner = {}) {
     this.instruments = instruments
     this.#port = port
     this.#config = config
     this.#listener = listenerOf(config, 'admin')
-    this.#isForRun = isForRun
+    this.#owner = owner
     this.#served = new Promise((resolve) => {
       this.#isServed = resolve
     })
@@ -92,7 +100,7 @@ export class AdminPort {
     const { name = '', host, securityProtocol = 'PLAINTEXT' } = this.#listener ?? {}
     // The tests of a run do not know the listener's CA, and nothing leaves the machine.
     const isNamed = this.#config.isSet('ottla.admin.listener')
-    const skipsTls = this.#isForRun && !isNamed && isLoopback(onlyHost ?? host ?? '')
+    const skipsTls = this.#owner.hasProgram && !isNamed && isLoopback(onlyHost ?? host ?? '')
     this.#hasTls = usesTls(securityProtocol) && !skipsTls
     const tls = this.#hasTls
       ? await new ListenerTls(this.#config, readConfigFile, name).settings()
@@ -173,18 +181,27 @@ export class AdminPort {
     this.#isServed()
   }
 
-  /** Returns the options of a further broker, which has the same `--like`, `--chaos` and `--check`. */
+  /**
+   * Returns the options of a further broker, with the same `--like`, `--chaos` and `--check`. If the
+   * run has a registry, the broker gets its own, since it would not know the ids of that one.
+   */
   #inheriting<Options extends StartOptions>(options: Options): Options {
     const config = this.#config
     const seed = this.instruments.chaosAndCheck?.chaos?.seed
     const inherited = INHERITED.filter((key) => config.isSet(key) && config.get(key) !== null)
     const properties = Object.fromEntries(inherited.map((key) => [key, String(config.get(key))]))
     this.instruments.noteOtherClient()
+    const hasRegistry = config.get('ottla.schema.registry.port') !== null
+    const defaults = {
+      // On loopback, connectors could otherwise write in any folder of the machine.
+      'ottla.connect.allowed.folders': '',
+      ...registryAccessLike(config),
+    }
     return {
       ...options,
+      schemaRegistry: options.schemaRegistry ?? (hasRegistry || !!this.#owner.hasOtherRegistry),
       ...(seed === undefined ? {} : { seed }),
-      // On loopback, connectors could otherwise write in any folder of the machine.
-      properties: { 'ottla.connect.allowed.folders': '', ...properties, ...options.properties },
+      properties: { ...defaults, ...properties, ...options.properties },
     }
   }
 
@@ -206,7 +223,7 @@ export async function openAdminPort(
   { here, instruments }: KafkaParts,
 ): Promise<OpenAdminPort> {
   const { config, logger } = here.view.newest
-  const port = new AdminPort(0, config, instruments, true)
+  const port = new AdminPort(0, config, instruments, { hasProgram: true })
   await port.open(logger, here, LOOPBACK)
   await port.control(main, here, undefined)
   return { url: port.urlForRun!, close: () => port.stopServing().then(() => port.close()) }

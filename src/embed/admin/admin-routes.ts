@@ -6,6 +6,7 @@ import { actOn, NODE_ACTIONS } from '../../launch/node-actions.ts'
 import type {
   EmbeddedBroker,
   FaultRule,
+  GroupOffset,
   GroupState,
   NewTopic,
   ProduceOptions,
@@ -23,6 +24,7 @@ import {
   CAUGHT_UP,
   CLEAR,
   GROUP_STATES,
+  OFFSETS,
   PRODUCE,
   READ,
   RESET,
@@ -35,6 +37,7 @@ import {
 import { TOPICS } from '../options/topic-fields.ts'
 import { MAX_CALL_BYTES } from '../remote/admin-client.ts'
 import { answerCall } from '../remote/calls.ts'
+import { coordinatingNode } from '../running/group-offsets.ts'
 import { RunningKafka, requireCheck } from '../running/running-kafka.ts'
 import type { AdministeredKafka } from './admin-brokers.ts'
 import { matcherOf, recordsIn, shown, WHERE } from './admin-records.ts'
@@ -137,6 +140,17 @@ export const brokerRoutes: readonly AdminRoute[] = [
   route('POST', '/groups/:name/caught-up', CAUGHT_UP, ({ broker, name, given }) =>
     broker.caughtUp(name, given),
   ),
+  route('GET', '/groups/:name/offsets', {}, ({ broker, name }) => broker.groupOffsets(name)),
+  route<{ offsets: GroupOffset[] }>(
+    'POST',
+    '/groups/:name/offsets',
+    { offsets: OFFSETS },
+    ({ broker, name, given }) => broker.setGroupOffsets(name, given.offsets),
+  ),
+  route('GET', '/groups/:name/coordinator', {}, async ({ broker, name }) => {
+    const { brokerId } = await coordinatingNode(RunningKafka.viewOf(broker), name)
+    return shownNodes(broker).find(({ id }) => id === brokerId)
+  }),
   route('GET', '/snapshots', {}, ({ snapshots }) => snapshots.list()),
   route<{ name: string }>(
     'POST',
@@ -148,11 +162,7 @@ export const brokerRoutes: readonly AdminRoute[] = [
     single(broker).restore(snapshots.find(name)),
   ),
   route('DELETE', '/snapshots/:name', {}, ({ snapshots, name }) => snapshots.forget(name)),
-  route('GET', '/nodes', {}, ({ broker }) =>
-    RunningKafka.nodesOf(broker).map(({ id, bootstrapServers, status: state }) => {
-      return { id, bootstrapServers, state }
-    }),
-  ),
+  route('GET', '/nodes', {}, ({ broker }) => shownNodes(broker)),
   ...NODE_ACTIONS.map((action) =>
     route('POST', `/nodes/:name/${action}`, {}, ({ broker, name }) =>
       actOn(RunningKafka.nodesOf(broker), action, name),
@@ -185,6 +195,12 @@ export const brokerRoutes: readonly AdminRoute[] = [
     { bytes: MAX_CALL_BYTES, values: MAX_CALL_VALUES },
   ),
 ]
+
+function shownNodes(kafka: AdministeredKafka) {
+  return RunningKafka.nodesOf(kafka).map(({ id, bootstrapServers, status: state }) => {
+    return { id, bootstrapServers, state }
+  })
+}
 
 function single(kafka: AdministeredKafka): EmbeddedBroker {
   if ('snapshot' in kafka) return kafka

@@ -70,7 +70,10 @@ export interface PubSubOptions {
   }[]
 }
 
-/** The URLs of the services that run. Those of a cluster lead to its first node. */
+/**
+ * The URLs of the services that run. A cluster's registry belongs to no node, and outlives each of
+ * them. Its other URLs lead to the first node.
+ */
 export interface ServiceAddresses {
   /** With `users` or ACLs, it has `USER:PASSWORD@` of a login that may do everything there. */
   readonly schemaRegistryUrl?: string
@@ -187,6 +190,22 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    * group has skipped what was written before it started.
    */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
+  /**
+   * Resolves to the offsets that a group has committed, sorted by topic and partition. Those of a
+   * share group are its start offsets.
+   */
+  groupOffsets(groupId: string): Promise<GroupOffset[]>
+  /**
+   * Commits offsets for a group, which reads from there at its next start. Like Kafka, it refuses a
+   * group that has members.
+   *
+   * ```js
+   * await broker.produce('orders', ['tea', 'cake'])
+   * await broker.setGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1 }])
+   * assert.equal((await broker.groupOffsets('billing'))[0].offset, 1)
+   * ```
+   */
+  setGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<void>
   /**
    * Calls the listener for each event. Returns a function that removes the listener.
    *
@@ -432,11 +451,14 @@ export type NewTopic = string | TopicSpec | (Omit<TopicSpec, 'name'> & { readonl
 
 export interface GroupSpec {
   readonly groupId: string
-  readonly offsets: readonly {
-    readonly topic: string
-    readonly partition: number
-    readonly offset: number
-  }[]
+  readonly offsets: readonly GroupOffset[]
+}
+
+/** The offset of the next record that a group reads in a partition. */
+export interface GroupOffset {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
 }
 
 /** What `reset` resets besides the data. */
@@ -820,6 +842,8 @@ export interface EmbeddedCluster
    * until clients are served by the next one.
    */
   leaderOf(topic: string, partition?: number, options?: WaitOptions): Promise<EmbeddedNode>
+  /** Resolves to the node that coordinates a group. After a failure, it waits for the next one. */
+  coordinatorOf(groupId: string, options?: WaitOptions): Promise<EmbeddedNode>
   /**
    * Makes a node the leader of a partition, by default any other one, and resolves to it when
    * clients are served there. A node without a replica takes over that of another node.
@@ -883,6 +907,8 @@ export type BrokerControls = Pick<
   | 'waitForRecords'
   | 'waitForGroup'
   | 'caughtUp'
+  | 'groupOffsets'
+  | 'setGroupOffsets'
 >
 
 /**
@@ -892,9 +918,24 @@ export type BrokerControls = Pick<
  */
 export interface RemoteBroker extends BrokerControls, AsyncDisposable {
   readonly adminUrl: string
+  /** The broker's registry, if it has one, with a login if that needs one. */
+  readonly schemaRegistryUrl?: string
+  /** For `newBroker` with `tls`, the PEM certificate that clients must trust. */
+  readonly ca?: string
+  /**
+   * The variables that lead to this broker and its registry, such as KAFKA_BROKERS and
+   * SCHEMA_REGISTRY_URL. Assign them to `process.env`, or pass them to a child process.
+   */
+  readonly env: Readonly<Record<string, string>>
+  /** The nodes in the process of the admin port. */
+  readonly nodes: readonly RemoteNode[]
+  /** Resolves to the node that coordinates a group. After a failure, it waits for the next one. */
+  coordinatorOf(groupId: string, options?: WaitOptions): Promise<RemoteNode>
   /** Ends the waits of this object, and leaves the broker running. A test need not call it. */
   close(): Promise<void>
 }
+
+export type RemoteNode = Pick<EmbeddedNode, 'id' | 'bootstrapServers' | 'stop' | 'kill' | 'start'>
 
 export interface ConnectBrokerOptions {
   /** The URL of the admin port. Default: the variable OTTLA_ADMIN_URL. */
@@ -907,7 +948,16 @@ export interface ConnectBrokerOptions {
    * Adds an empty broker with these options, and controls that one until `close`, which removes it.
    * Test files that run in parallel need one each.
    */
-  readonly newBroker?: Pick<StartBrokerOptions, 'topics' | 'properties' | 'anyReplicationFactor'>
+  readonly newBroker?: NewBrokerOptions
+}
+
+/** The options of a broker that an admin port adds. It has neither the run's users nor its TLS. */
+export interface NewBrokerOptions
+  extends Pick<StartOptions, 'topics' | 'properties' | 'anyReplicationFactor' | 'users' | 'tls'> {
+  /** Number of nodes. Default: 1. */
+  readonly brokers?: number
+  /** An empty Schema Registry for this broker alone. Default: true if the run has a registry. */
+  readonly schemaRegistry?: boolean
 }
 
 /** Connects to the admin port of a broker in another process. Rejects if that does not answer. */

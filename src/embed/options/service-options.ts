@@ -39,7 +39,9 @@ export function addressesOf(urls: ServiceUrls, config: BrokerConfig): ServiceAdd
 export function envOf(
   bootstrapServers: string,
   urls: ServiceUrls,
+  registryUrls: readonly string[],
   config: BrokerConfig,
 ): Record<string, string> {
-  return brokerVariables(bootstrapServers, urls, clientFacts(config), environmentVariables())
+  const facts = { ...clientFacts(config), registryUrls }
+  return brokerVariables(bootstrapServers, urls, facts, environmentVariables())
 }

@@ -117,43 +117,58 @@ const FAULT = required({
   accepts: (value) => FUNCTION.accepts(Object(value).remove) && COUNT.accepts(Object(value).fired),
 })
 
-export const CONTROLS: Signatures<
-  Api.BrokerControls & Api.TestIsolation & Api.IdleWait & Api.FaultWait
-> = {
-  createTopics: { takes: { topics: required(TOPICS) } },
-  reset: { takes: { options: objectOf(RESET) }, mayBeHook: true },
-  clearRecords: { takes: { options: objectOf(CLEAR) }, mayBeHook: true },
-  produce: {
-    takes: {
+export const OFFSETS = required(
+  listOf(
+    '{ topic, partition, offset }',
+    objectOf<Api.GroupOffset>({
       topic: NAME,
-      // The records are checked as they are encoded.
-      records: required({ is: 'a list', accepts: Array.isArray }),
-      options: objectOf(PRODUCE),
+      partition: required(COUNT_OR_DIGITS),
+      offset: required(COUNT_OR_DIGITS),
+    }),
+  ),
+)
+const COORDINATOR_OF: Signature = { takes: { groupId: NAME, options: objectOf(WAIT) } }
+
+const CONTROLS: Signatures<Api.BrokerControls & Api.TestIsolation & Api.IdleWait & Api.FaultWait> =
+  {
+    createTopics: { takes: { topics: required(TOPICS) } },
+    reset: { takes: { options: objectOf(RESET) }, mayBeHook: true },
+    clearRecords: { takes: { options: objectOf(CLEAR) }, mayBeHook: true },
+    produce: {
+      takes: {
+        topic: NAME,
+        // The records are checked as they are encoded.
+        records: required({ is: 'a list', accepts: Array.isArray }),
+        options: objectOf(PRODUCE),
+      },
     },
-  },
-  records: { takes: { topic: NAME, options: objectOf(READ) } },
-  get: { takes: { topic: NAME, key: KEY, options: objectOf(GET) } },
-  history: {
-    takes: {
-      topic: NAME,
-      key: KEY,
-      options: objectOf<Api.HistoryOptions>({ ...GET, fromOffset: COUNT, limit: COUNT }),
+    records: { takes: { topic: NAME, options: objectOf(READ) } },
+    get: { takes: { topic: NAME, key: KEY, options: objectOf(GET) } },
+    history: {
+      takes: {
+        topic: NAME,
+        key: KEY,
+        options: objectOf<Api.HistoryOptions>({ ...GET, fromOffset: COUNT, limit: COUNT }),
+      },
     },
-  },
-  waitForRecords: {
-    takes: {
-      topic: NAME,
-      options: objectOf<Api.WaitForRecordsOptions>({ where: FUNCTION, ...WAIT_FOR_RECORDS }),
+    waitForRecords: {
+      takes: {
+        topic: NAME,
+        options: objectOf<Api.WaitForRecordsOptions>({ where: FUNCTION, ...WAIT_FOR_RECORDS }),
+      },
     },
-  },
-  waitForGroup: {
-    takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },
-  },
-  waitForConsumer: { takes: { topic: NAME, options: objectOf(WAIT_FOR_CONSUMER) } },
-  waitForIdle: { takes: { options: objectOf(WAIT_FOR_IDLE) }, mayBeHook: true },
-  waitForFault: { takes: { fault: FAULT, options: objectOf(WAIT_FOR_FAULT) } },
-  caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
-}
+    waitForGroup: {
+      takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },
+    },
+    waitForConsumer: { takes: { topic: NAME, options: objectOf(WAIT_FOR_CONSUMER) } },
+    waitForIdle: { takes: { options: objectOf(WAIT_FOR_IDLE) }, mayBeHook: true },
+    waitForFault: { takes: { fault: FAULT, options: objectOf(WAIT_FOR_FAULT) } },
+    caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
+    groupOffsets: { takes: { groupId: NAME } },
+    setGroupOffsets: { takes: { groupId: NAME, offsets: OFFSETS } },
+  }
+
+export const REMOTE: Signatures<Api.RemoteBroker> = { ...CONTROLS, coordinatorOf: COORDINATOR_OF }
 
 const KAFKA: Signatures<
   Api.EmbeddedKafka & Api.Reports & Api.TestIsolation & Api.IdleWait & Api.FaultWait
@@ -186,15 +201,20 @@ const NODE_OR_ID: Kind = {
 export const CLUSTER: Signatures<Api.EmbeddedCluster> = {
   ...KAFKA,
   leaderOf: { takes: { topic: NAME, partition: COUNT_OR_DIGITS, options: objectOf(WAIT) } },
+  coordinatorOf: COORDINATOR_OF,
   moveLeader: {
     takes: { topic: NAME, partition: COUNT_OR_DIGITS, to: NODE_OR_ID, options: objectOf(WAIT) },
   },
 }
 
-export const NODE: Signatures<Api.EmbeddedNode> = {
+export const REMOTE_NODE: Signatures<Api.RemoteNode> = {
   stop: NOTHING,
   kill: { takes: { signal: oneOf('SIGKILL') }, mayBeHook: true },
   start: NOTHING,
+}
+
+export const NODE: Signatures<Api.EmbeddedNode> = {
+  ...REMOTE_NODE,
   isolate: NOTHING_SYNC,
   heal: NOTHING_SYNC,
 }

@@ -7,10 +7,13 @@ import type {
   ActiveFault,
   ClearRecordsOptions,
   EmbeddedKafka,
+  EmbeddedNode,
   FaultRule,
   StoredRecord,
+  WaitOptions,
 } from '../contract/contract.ts'
 import { DecodedRecord } from '../records/stored-record.ts'
+import { coordinatingNode } from '../running/group-offsets.ts'
 import { RunningKafka } from '../running/running-kafka.ts'
 import { requireHeapToSend } from '../view/heap-room.ts'
 import type { Probes } from '../waits/waits.ts'
@@ -18,6 +21,7 @@ import { type SentError, sentError } from './sent-error.ts'
 import { tagged, untagged } from './tagged-json.ts'
 import { type TestWorker, TestWorkers } from './test-workers.ts'
 
+const NODE_CALLS = ['stop', 'kill', 'start'] as const
 const MAX_FAULTS = 10_000
 /** The library of 0.8.0 leaves out the calls for which it finds none of these. */
 const FEATURES = { knowsWorkers: true, knowsIdle: true, knowsUnrest: true }
@@ -56,7 +60,8 @@ function callsOf(kafka: EmbeddedKafka) {
   }
   type Given<Name extends 'records' | 'get' | 'history'> = Parameters<EmbeddedKafka[Name]>
   return {
-    describe: () => ({ brokers: brokersOf(kafka), clusterId: kafka.clusterId, ...FEATURES }),
+    describe: () => ({ ...addressesOf(kafka), clusterId: kafka.clusterId, ...FEATURES }),
+    ...callsOfGroupsAndNodes(kafka),
     ...callsOfWorkers(kafka),
     createTopics: kafka.createTopics.bind(kafka),
     reset: kafka.reset.bind(kafka),
@@ -100,6 +105,22 @@ function callsOf(kafka: EmbeddedKafka) {
   }
 }
 
+function callsOfGroupsAndNodes(kafka: EmbeddedKafka) {
+  return {
+    groupOffsets: kafka.groupOffsets.bind(kafka),
+    setGroupOffsets: kafka.setGroupOffsets.bind(kafka),
+    coordinatorOf: async (groupId: string, options?: WaitOptions) =>
+      (await coordinatingNode(RunningKafka.viewOf(kafka), groupId, options)).brokerId,
+    async 'nodes.act'(nodeId: number, action: (typeof NODE_CALLS)[number]) {
+      const node = RunningKafka.nodesOf(kafka).find(({ id }) => id === nodeId)
+      if (node === undefined || !NODE_CALLS.includes(action)) {
+        throw new RangeError(`there is no node ${nodeId} to ${action}`)
+      }
+      await node[action]()
+    },
+  }
+}
+
 function callsOfWorkers(kafka: EmbeddedKafka) {
   const workers = testWorkers.getOrInsertComputed(kafka, () => new TestWorkers())
   return {
@@ -123,10 +144,25 @@ function orComplaint<Value>(found: Value | NotYet): Value | string {
   return found instanceof NotYet ? found.complaint() : found
 }
 
-/** A broker in a container is reached at the port that is published for it. */
-function brokersOf(kafka: EmbeddedKafka): string[] {
-  const [node, other] = RunningKafka.nodesOf(kafka)
+interface Addresses {
+  readonly brokers: string[]
+  /** Release 0.8.0 sends none of the following. */
+  readonly nodes?: { readonly id: number; readonly bootstrapServers: string }[]
+  readonly schemaRegistryUrl?: string | undefined
+  readonly registryUrls?: string[] | undefined
+  readonly ca?: string | undefined
+}
+
+/** A broker in a container is reached at its published port. That of its registry is not known. */
+function addressesOf(kafka: EmbeddedKafka): Addresses {
+  const all = RunningKafka.nodesOf(kafka)
+  const [node, other] = all
   const listener = node?.broker && listenerForUsers(node.broker.context.config)
   const outside = other === undefined ? listener?.published : undefined
-  return outside === undefined ? kafka.brokers : [hostPort(outside.host, outside.port)]
+  const published = outside && hostPort(outside.host, outside.port)
+  const nodes = all.map((it) => ({ id: it.id, bootstrapServers: published ?? it.bootstrapServers }))
+  if (published !== undefined) return { brokers: [published], nodes }
+  const { brokers, schemaRegistryUrl, ca } = kafka
+  const registryUrls = other && all.flatMap((it: EmbeddedNode) => it.schemaRegistryUrl ?? [])
+  return { brokers, nodes, schemaRegistryUrl, registryUrls, ca }
 }

@@ -9,10 +9,11 @@ import { requireWellFormed } from '../faults/rule-fields.ts'
 import {
   ACTIVE_FAULT,
   CLOCK,
-  CONTROLS,
   checkingCalls,
   FAULTS,
   RECORDER,
+  REMOTE,
+  REMOTE_NODE,
 } from '../options/signatures.ts'
 import { bytesOf, withPlainDataEncoded } from '../records/new-records.ts'
 import { DecodedRecord } from '../records/stored-record.ts'
@@ -20,6 +21,7 @@ import { WAIT_FOR_REST, type WaitForRest } from '../waits/wait-for-rest.ts'
 import { type Probes, Waits } from '../waits/waits.ts'
 import { AdminClient } from './admin-client.ts'
 import { OwnWorker } from './own-worker.ts'
+import { addressesOf } from './remote-addresses.ts'
 
 type Connected = Api.RemoteBroker & Api.TestIsolation & Api.IdleWait & Api.FaultWait
 
@@ -46,9 +48,7 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
     )
   }
   const worker = await OwnWorker.join(admin)
-  // A broker that listens on all interfaces is reached where its admin port is.
-  const { hostname } = new URL(adminUrl)
-  const brokers = described.brokers.map((it) => it.replace(/^(0\.0\.0\.0|\[::\]|)(?=:)/, hostname))
+  const nodes = (described.nodes ?? []).map((node) => nodeOf(admin, node))
   const probes = probesOf(admin, worker)
   const waits = new Waits(new PauseAwareClock(new NodeClock()), probes)
   const close = once(async () => {
@@ -59,13 +59,19 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
   })
   const broker: Connected = {
     adminUrl,
-    brokers,
-    bootstrapServers: brokers.join(','),
+    ...addressesOf(described, adminUrl),
+    nodes,
     clusterId: described.clusterId,
     clock: checkingCalls(clockOf(admin), CLOCK),
     faults: checkingCalls(faultsOf(admin), FAULTS),
     recorder: checkingCalls(recorderOf(admin), RECORDER),
     createTopics: (topics) => admin.call('createTopics', topics),
+    groupOffsets: (groupId) => admin.call('groupOffsets', groupId),
+    setGroupOffsets: (...given) => admin.call('setGroupOffsets', ...given),
+    async coordinatorOf(...given) {
+      const nodeId = await admin.call('coordinatorOf', ...given)
+      return nodes.find(({ id }) => id === nodeId)!
+    },
     async reset(how?: Api.ResetOptions) {
       if (worker) await keptAlive(worker.requireAlone('reset'))
       await admin.call('reset', how)
@@ -79,7 +85,19 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Conn
     [Symbol.asyncDispose]: close,
     ...recordsOf(admin, waits, worker),
   }
-  return checkingCalls(broker, CONTROLS)
+  return checkingCalls(broker, REMOTE)
+}
+
+function nodeOf(
+  admin: AdminClient,
+  node: Pick<Api.RemoteNode, 'id' | 'bootstrapServers'>,
+): Api.RemoteNode {
+  const controls = {
+    stop: () => admin.call('nodes.act', node.id, 'stop'),
+    kill: () => admin.call('nodes.act', node.id, 'kill'),
+    start: () => admin.call('nodes.act', node.id, 'start'),
+  }
+  return checkingCalls({ ...node, ...controls }, REMOTE_NODE)
 }
 
 function recordsOf(

@@ -1,6 +1,6 @@
 import { BrokerConfig } from '../../config/broker-config.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
-import type { Logger } from '../../env/env.ts'
+import type { Http, Logger } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { nodeHttp } from '../../env/node/http/http.ts'
 import type { EarlyPorts } from '../../env/node/net/early-ports.ts'
@@ -10,10 +10,13 @@ import { NodeRandom } from '../../env/node/random.ts'
 import { ClientHold } from '../../launch/client-hold.ts'
 import type { FirstClient } from '../../launch/first-client.ts'
 import type { ClusterPlan, NodePlan } from '../../launch/plan-cluster.ts'
+import type { RunningServices } from '../../launch/service-host.ts'
 import type { NodeHost } from '../../launch/start-node.ts'
+import type { ServiceUrls } from '../../launch/table.ts'
 import type { Instruments } from '../instruments/instruments.ts'
 import { ClusterView } from '../view/cluster-view.ts'
 import { allServed } from '../view/topics.ts'
+import type { ClusterRegistry } from './cluster-registry.ts'
 import { type NodeParts, RunningNode } from './running-node.ts'
 
 const LIFECYCLE_POLL_MS = 4
@@ -44,6 +47,7 @@ export class NodesHere {
   readonly hold: ClientHold
   readonly #declares: boolean
   readonly #declared: Promise<void>[] = []
+  #registry: ClusterRegistry | undefined
 
   constructor(plan: ClusterPlan, surroundings: Surroundings) {
     const { instruments, firstClient, init } = surroundings
@@ -88,7 +92,39 @@ export class NodesHere {
     }
   }
 
+  /** The URLs of the first broker's services, but that of the cluster's registry if it has one. */
+  get serviceUrls(): ServiceUrls {
+    return { ...this.brokers[0]?.services?.urls, ...this.#registry?.urls }
+  }
+
+  /** The URLs of the registries of the nodes that run, if the cluster has a registry of its own. */
+  get registryUrls(): string[] {
+    return this.#registry ? this.brokers.flatMap((it) => it.services?.urls.registry ?? []) : []
+  }
+
+  /** The services of all nodes, and the registry of the cluster. */
+  get services(): RunningServices[] {
+    return [...this.nodes.map((it) => it.services), this.#registry].filter((it) => it !== undefined)
+  }
+
+  /**
+   * Gives several brokers with registries one more, whose address outlives each of them. If that
+   * fails, the nodes are stopped.
+   */
+  async startRegistry(http: Http): Promise<void> {
+    const { brokers, view } = this
+    if (brokers.length === 1 || this.serviceUrls.registry === undefined) return
+    try {
+      const { startClusterRegistry } = await import('./cluster-registry.ts')
+      this.#registry = await startClusterRegistry(brokers, view, { ...brokers[0]!.env, http })
+    } catch (error) {
+      await this.stop('alone')
+      throw error
+    }
+  }
+
   async stop(how: 'in order' | 'alone'): Promise<void> {
+    await this.#registry?.close()
     await Promise.all(this.nodes.map((node) => node.end(how)))
   }
 
@@ -138,7 +174,10 @@ export class NodesHere {
       },
       diskFor,
       onStop: ({ context }) => instruments?.faults.release(context),
-      changed,
+      changed: (what) => {
+        this.#registry?.leaveAbsentNodes()
+        changed(what)
+      },
     })
   }
 }

@@ -2,6 +2,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { ClusterImage } from '../../broker/metadata/image.ts'
 import type { EmbeddedCluster, EmbeddedNode, WaitOptions } from '../contract/contract.ts'
 import { CLUSTER, checkingCalls } from '../options/signatures.ts'
+import { coordinatingNode } from './group-offsets.ts'
 import { moveTowards, servingLeader, successorOf } from './leaders.ts'
 import { type KafkaParts, RunningKafka } from './running-kafka.ts'
 import type { RunningNode } from './running-node.ts'
@@ -29,6 +30,10 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
     const { view } = this
     const leader = () => servingLeader(view, { topic, partition: Number(partition) })
     return this.#node(await view.until(options.timeoutMs, leader))
+  }
+
+  async coordinatorOf(groupId: string, options?: WaitOptions): Promise<EmbeddedNode> {
+    return this.#node((await coordinatingNode(this.view, groupId, options)).brokerId)
   }
 
   async moveLeader(

@@ -10,6 +10,7 @@ import type {
   Finding,
   FlightRecorder,
   GetOptions,
+  GroupOffset,
   GroupSnapshot,
   GroupState,
   HistoryOptions,
@@ -46,6 +47,7 @@ import { allServed, createTopics } from '../view/topics.ts'
 import { ReadyConsumers } from '../waits/ready-consumers.ts'
 import { WAIT_FOR_REST, type WaitForRest } from '../waits/wait-for-rest.ts'
 import { type Probes, Waits } from '../waits/waits.ts'
+import { groupOffsets, setGroupOffsets } from './group-offsets.ts'
 import { fill } from './init-option.ts'
 import { localProbes } from './local-probes.ts'
 import type { NodesHere } from './nodes-here.ts'
@@ -98,9 +100,9 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     const { clock, faults, recorder, chaosAndCheck } = instruments
     const { view } = here
     const { config } = view.running[0] ?? view.newest
-    const urls = here.brokers[0]?.services?.urls ?? {}
+    const { serviceUrls: urls, registryUrls } = here
     Object.assign(this, addressesOf(urls, config))
-    this.#envOf = () => envOf(this.bootstrapServers, urls, config)
+    this.#envOf = () => envOf(this.bootstrapServers, urls, registryUrls, config)
     for (const node of here.nodes) {
       node.onBroker(({ failed }) => failed.then((error) => this.#events.emit('failed', { error })))
     }
@@ -235,7 +237,7 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
 
   /** Tells the services that the data is replaced. Resolves when what they declare exists. */
   protected async restoreServices(how: Restoring): Promise<void> {
-    await Promise.all(this.#here.nodes.map(({ services }) => services?.restored(how)))
+    await Promise.all(this.#here.services.map((services) => services.restored(how)))
     await this.servicesDeclared()
     await allServed(this.#view)
   }
@@ -333,6 +335,14 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
 
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void> {
     return this.#waits.caughtUp(groupId, options)
+  }
+
+  groupOffsets(groupId: string): Promise<GroupOffset[]> {
+    return groupOffsets(this.#view, groupId)
+  }
+
+  setGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<void> {
+    return setGroupOffsets(this.#view, groupId, offsets)
   }
 
   on<Name extends keyof BrokerEvents>(

@@ -78,6 +78,11 @@ export class RunningNode implements EmbeddedNode, ControlledNode {
     return this.#disk
   }
 
+  /** The surroundings of a node that has started. */
+  get env(): Env {
+    return { ...this.#parts.env, disk: this.#disk! }
+  }
+
   get readiness(): Readiness {
     return this.#readiness
   }

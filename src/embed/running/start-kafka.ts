@@ -87,6 +87,7 @@ export async function startParts(
     if (snapshot !== undefined) await removeMembers(here.view)
     for (const group of groups) await createGroup(here.view, group)
   })
+  await here.startRegistry(instruments.http)
   instruments.chaosAndCheck?.begin({ hasAllNodes: isCluster })
   const access = { ca: spec.certificate?.certificate, user: users[0] }
   const host = spec.host ?? LOOPBACK

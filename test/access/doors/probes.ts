@@ -34,6 +34,9 @@ const OF_BROKER: HttpRow[] = [
   ['POST /idle/wait', 'cluster', { topics: ['none'], quietMs: 0 }, { served: 404 }],
   ['POST /groups/:name/wait', 'cluster', { state: 'Dead' }],
   ['POST /groups/:name/caught-up', 'cluster', { timeoutMs: 1 }, { served: 409 }],
+  ['GET /groups/:name/offsets', 'cluster'],
+  ['POST /groups/:name/offsets', 'cluster', { offsets: [] }],
+  ['GET /groups/:name/coordinator', 'cluster'],
   [
     'POST /faults',
     'cluster',

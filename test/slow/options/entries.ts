@@ -169,12 +169,12 @@ function admin(name: string, fields: { brokers?: number }): Entry {
     server = child
     const url = `${JSON.parse((await child.prints(READY))[0]).admin}/v1/test`
     if (library.snapshot) await post(`${url}/snapshots`, { name: library.snapshot })
-    const { bootstrapServers } = await post(`${url}/brokers`, { ...fields, ...library })
+    const { bootstrapServers, ca } = await post(`${url}/brokers`, { ...fields, ...library })
     const end = () => {
       server = undefined
       return stop(child)
     }
-    return { brokers: bootstrapServers.split(','), services: async () => [], stop: end }
+    return { brokers: bootstrapServers.split(','), ca, services: async () => [], stop: end }
   }
   return { name, kind: 'admin', nodes: fields.brokers ?? 1, start }
 }

@@ -12,7 +12,7 @@ const STOCK = "Kafka's server.properties"
 export const REFUSED: readonly (readonly [string[], string[], string])[] = [
   [SERVE, ['nodes', 'compose', 'env-file', 'profile', 'in-process'], 'it starts one node'],
   [[...RUN.slice(0, 2), ...CLUSTER.slice(0, 2)], ['env-file', 'profile'], 'it needs --compose'],
-  [[...SERVE, ...CLUSTER], ['env'], 'it runs no program'],
+  [[...SERVE, ...CLUSTER], ['env', 'keep-env'], 'it runs no program'],
   [[...SERVE, ...RUN], ['base-port'], 'it has --port'],
   [RUN, ['in-process'], 'its nodes are always in one process'],
   [
@@ -31,7 +31,11 @@ export const REFUSED: readonly (readonly [string[], string[], string])[] = [
   [CALLS, ['write', 'rehearse', 'join', 'voter'], 'properties has its keys'],
   [CALLS, ['joinable'], 'other nodes can join those of startCluster'],
   [CALLS, ['check-json', 'check-acls'], 'the caller asks for the findings and the ACLs'],
-  [CALLS, ['env', 'ready-file', 'ready-lines', 'detach'], 'the call returns the addresses'],
+  [
+    CALLS,
+    ['env', 'keep-env', 'ready-file', 'ready-lines', 'detach'],
+    'the call returns the addresses',
+  ],
   [CALLS, ['admin-port'], 'the caller controls the nodes already'],
   [CALLS, ['in-process'], 'its nodes are always in one process'],
   [CALLS, ['compose', 'env-file', 'profile'], 'only the commands read Compose files'],
@@ -43,7 +47,7 @@ export const REFUSED: readonly (readonly [string[], string[], string])[] = [
   [ADMIN, ['host', 'port'], 'an added broker gets a free port beside the first one'],
   [ADMIN, ['data-dir', 'init', 'ssl.keystore.location'], 'callers may not name files'],
   [ADMIN, ['memory'], 'an added broker is always in memory'],
-  [ADMIN, ['tls', 'user', 'with', 'dev', 'rack', 'replication-factor'], 'properties has its keys'],
+  [ADMIN, ['with', 'dev', 'rack', 'replication-factor'], 'properties has its keys'],
   [ADMIN, ['like', 'chaos', 'seed', 'chaos-without'], 'it is inherited, or set in properties'],
   [
     ADMIN,

@@ -36,6 +36,7 @@ const nothing: StartFlags = {
   inProcess: false,
   racks: [],
   addressNames: [],
+  keptNames: [],
   detach: false,
   host: undefined,
   port: undefined,

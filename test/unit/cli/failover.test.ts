@@ -80,6 +80,16 @@ describe('the program of ottla run --nodes 3', PATIENT, () => {
     expect(await end()).toMatchObject({ code: 0, stderr: '' })
   })
 
+  it('stops a node cleanly, which hands its partitions over first', async () => {
+    const { variables, ottla } = await run('--nodes 3 -t orders:3')
+    expect(await ottla('cluster stop 0')).toMatchObject({ code: 0, stdout: 'node 0: stop done\n' })
+    const admin = clientOf(variables.KAFKA_BROKERS.split(',')[1]).admin()
+    const { topics } = await admin.fetchTopicMetadata().finally(admin.disconnect)
+    expect(topics.flatMap((it) => it.partitions.map(({ leader }) => leader))).not.toContain(0)
+    expect((await ottla('cluster stop 0')).stderr).toContain('node 0 is not running')
+    expect((await ottla('cluster restart 0')).code).toBe(0)
+  })
+
   it('fails nodes through the admin port, also those of a cluster that it has added', async () => {
     const { admin, end } = await run('--nodes 3 --admin-port 0')
     expect((await admin('/nodes/0/kill')).status).toBe(200)

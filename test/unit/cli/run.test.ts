@@ -127,17 +127,40 @@ describe('the variables of the program', () => {
 
   it('do not lead it to another cluster without a word', async () => {
     const other = `${HOST}:1`
-    const { got, notes } = await run({
-      KAFKA_BROKERS: other,
-      OTTLA_BROKERS: other,
-      SPRING_KAFKA_BOOTSTRAP_SERVERS: other,
-    })
+    const { got, notes } = await run(
+      {
+        KAFKA_BROKERS: other,
+        OTTLA_BROKERS: other,
+        SPRING_KAFKA_BOOTSTRAP_SERVERS: other,
+        KAFKA_URL: other,
+        APP_SCHEMA_REGISTRY_URL: `http://${other}`,
+      },
+      ...'--with registry -e KAFKA_URL -e APP_SCHEMA_REGISTRY_URL'.split(' '),
+      '--keep-env',
+      'SPRING_KAFKA_BOOTSTRAP_SERVERS',
+    )
     const address = got['BOOTSTRAP_SERVERS']
     expect([got['KAFKA_BROKERS'], got['OTTLA_BROKERS']]).toEqual([address, address])
     expect(notes).toEqual([
-      `the program gets ${address} in place of your KAFKA_BROKERS, OTTLA_BROKERS`,
-      'warning: the program may reach other servers through SPRING_KAFKA_BOOTSTRAP_SERVERS',
+      `the program gets ${address} in place of your KAFKA_BROKERS, KAFKA_URL, OTTLA_BROKERS`,
     ])
+    expect(got).toMatchObject({
+      KAFKA_URL: address,
+      APP_SCHEMA_REGISTRY_URL: got['SCHEMA_REGISTRY_URL'],
+      SPRING_KAFKA_BOOTSTRAP_SERVERS: other,
+    })
+  })
+
+  it.each([
+    ['', 'KAFKA_URL', /--env KAFKA_URL .*--keep-env KAFKA_URL/],
+    ['', 'SCHEMA_REGISTRY_URL', /--with registry --env SCHEMA_REGISTRY_URL .*--keep-env/],
+    ['-e SCHEMA_REGISTRY_URL', 'SCHEMA_REGISTRY_URL', /needs --with registry/],
+    ['--keep-env KAFKA_BROKERS', 'KAFKA_BROKERS', /cannot keep KAFKA_BROKERS/],
+  ])('keep it from starting with "%s" if %s leads elsewhere', async (options, name, advice) => {
+    const argv = ['run', ...options.split(' ').filter(Boolean), '--', process.execPath, '-p', '1']
+    const { code, stdout, stderr } = await started(argv, { [name]: `ann:hush@${HOST}:1` }).end()
+    expect([code, stdout, stderr]).toEqual([1, '', expect.stringMatching(advice)])
+    expect(stderr).not.toContain('hush')
   })
 
   it.each([
@@ -177,7 +200,7 @@ describe('--nodes', () => {
     )
     const [first, second, third] = got['KAFKA_BROKERS'].split(',')
     expect([first, second]).toEqual([`${HOST}:${port}`, `${HOST}:${port + 1}`])
-    expect(got['SCHEMA_REGISTRY_URL']).toBe(`http://${HOST}:${port - 1}`)
+    expect(got['SCHEMA_REGISTRY_URLS'].split(',')[0]).toBe(`http://${HOST}:${port - 1}`)
     expect(notes).toEqual([
       expect.stringMatching(`^warning: node 2 listens on ${third.split(':')[1]}: .*${other.port}`),
     ])

@@ -69,6 +69,8 @@ const starting =
   async (...given) =>
     (await start(...given)).close()
 
+const OFFSETS = [{ topic: 'orders', partition: 0, offset: 1 }]
+
 /** By interface: an object that has it, and the arguments of a right call of each method. */
 const API = {
   library: [
@@ -96,6 +98,8 @@ const API = {
       sql: ['select 1'],
       waitForGroup: ['billing', 'Empty', WAIT],
       caughtUp: ['billing', { topic: 'orders', ...WAIT }],
+      groupOffsets: ['billing'],
+      setGroupOffsets: ['billing', OFFSETS],
       on: ['closed', () => {}],
     },
   ],
@@ -112,7 +116,15 @@ const API = {
   EmbeddedBroker: [() => broker, { snapshot: [], restore: () => [snapshot] }],
   EmbeddedCluster: [
     () => cluster,
-    { leaderOf: ['orders', 0, WAIT], moveLeader: ['orders', 0, 0, WAIT] },
+    {
+      leaderOf: ['orders', 0, WAIT],
+      moveLeader: ['orders', 0, 0, WAIT],
+      coordinatorOf: ['billing', WAIT],
+    },
+  ],
+  RemoteBroker: [
+    () => library.connectBroker({ adminUrl: adminPort.url, user: GATEWAYS.users[0] }),
+    { coordinatorOf: ['billing', WAIT] },
   ],
   EmbeddedNode: [() => cluster.nodes[0], { isolate: [], heal: [], stop: [], kill: [], start: [] }],
   BrokerClock: [() => broker.clock, { now: [], freeze: [], resume: [], advance: ['1s'] }],
@@ -304,6 +316,7 @@ describe('the admin port', () => {
     'POST /topics/:name/records/wait': { count: 1, where: { partition: 0 }, ...READ, ...WAIT },
     'POST /groups/:name/wait': { state: 'Dead', ...WAIT },
     'POST /groups/:name/caught-up': { topic: 'other', ...WAIT },
+    'POST /groups/:name/offsets': { offsets: OFFSETS },
     'POST /snapshots': { name: 'orders' },
     'POST /faults': RULE,
     'POST /faults/:name/wait': FIRED,

@@ -33,6 +33,7 @@ export const command: BrokerCommand = {
       heading: 'Actions, from another terminal or within ottla run',
       rows: [
         ['kill NODE', 'end the node at once, like a crash'],
+        ['stop NODE', 'stop the node cleanly: it hands over its partitions first'],
         ['pause NODE, resume NODE', 'suspend and continue the node'],
         [
           'restart NODE',

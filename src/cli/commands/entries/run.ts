@@ -27,6 +27,10 @@ export const command: BrokerCommand = {
         ...SERVICES.map(({ name, urlVariable }): Row => {
           return [urlVariable, `${SCHEMES[name] ?? 'http://'}HOST:PORT; needs --with ${name}`]
         }),
+        [
+          'SCHEMA_REGISTRY_URLS',
+          "with several nodes, each one's registry; the other outlives them",
+        ],
         ['EVENTHUB_CONNECTION_STRING', 'for SDKs and Kafka clients; needs --with eventhubs'],
       ],
     },
@@ -35,7 +39,7 @@ export const command: BrokerCommand = {
     },
     {
       heading: 'Variables of PROGRAM',
-      text: 'PROGRAM gets all other variables unchanged, but never the OTTLA_ADMIN_URL of another broker. The broker takes those that only a broker can mean, such as KAFKA_NUM_PARTITIONS. It leaves aside settings of clients, addresses, and whatever keeps it from starting, and names both groups on standard error. --set always reaches the broker.',
+      text: 'PROGRAM gets all other variables unchanged, but never the OTTLA_ADMIN_URL of another broker. It does not start if one, such as KAFKA_URL, leads to another broker or registry: name that variable with --env or --keep-env. The broker takes those that only a broker can mean, such as KAFKA_NUM_PARTITIONS. It leaves aside settings of clients, addresses, and whatever keeps it from starting, and names both groups on standard error. --set always reaches the broker.',
     },
     {
       heading: 'Options',

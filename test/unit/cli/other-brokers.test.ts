@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest'
+import { namesLeadingElsewhere } from '../../../src/cli/commands/other-brokers.ts'
+
+const OURS = ['127.0.0.1:9092', '127.0.0.1:9093', 'http://127.0.0.1:8081']
+
+it.each([
+  { KAFKA_URL: 'kafka+ssl://kafka.example:9096' },
+  { KAFKA_URL: 'localhost:29092' },
+  { TEST_KAFKA_BROKER_LIST: 'localhost:9092,kafka.example:9092' },
+  { KAFKA_HOST: 'kafka' },
+  { KAFKA_HOST: 'localhost', KAFKA_PORT: '29092' },
+  { KAFKA_ADDRESSES: '[2001:db8::1]:9092' },
+  { Kafka__BootstrapServers: 'kafka.example:9094' },
+  { REDPANDA_BROKERS: 'kafka.example:19092' },
+  { EVENTS: 'kafka.example:9092' },
+  { SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL: 'https://ann:secret@registry.example' },
+])('%j leads to another server', (variables) => {
+  expect(namesLeadingElsewhere(variables, OURS)).toEqual(Object.keys(variables).slice(0, 1))
+})
+
+it.each([
+  { KAFKA_URL: '' },
+  { KAFKA_URL: 'kafka://localhost:9093, PLAINTEXT://[::1]:9092' },
+  { KAFKA_HOST: 'localhost' },
+  { KAFKA_HOST: 'localhost', KAFKA_PORT: '9093' },
+  { KAFKA_URL: 'https://archive.example/kafka_2.13-4.0.0.tgz' },
+  { NUM_KAFKA_BROKERS: '3', START_KAFKA_SERVER: 'true', KAFKA_SERVER: '/opt/kafka' },
+  { KAFKA_LISTENERS: 'kafka:9092', no_proxy: 'kafka:9092', KAFKA_PORT: 'tcp://10.0.0.1:9092' },
+  { KAFKA_CONNECT_URL: 'connect:8083', KAFKA_TOPIC_LIST: 'orders', KAFKA_BROKER_ID: 'one' },
+  { SCHEMA_REGISTRY_URL: 'http://localhost:8081/', APP_SCHEMA_REGISTRY_URL: 'mock://tests' },
+])('%j leads to no other server', (variables) => {
+  expect(namesLeadingElsewhere(variables, OURS)).toEqual([])
+})
