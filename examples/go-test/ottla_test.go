@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,19 +13,21 @@ import (
 )
 
 type Ottla struct {
-	Brokers, AdminURL string
+	// SchemaRegistryURL is empty without the options --with registry.
+	Brokers, AdminURL, SchemaRegistryURL string
 	io.Closer
 }
 
 // StartOttla starts a broker, which ends at Close or with this process, even after a crash.
 func StartOttla(options ...string) (ottla Ottla) {
-	hold := []string{"--dev", "--admin-port", "0", "--", "sh", "-c", "echo $KAFKA_BROKERS $OTTLA_ADMIN_URL; cat"}
+	hold := []string{"--dev", "--admin-port", "0", "--", "sh", "-c", "echo $KAFKA_BROKERS $OTTLA_ADMIN_URL $SCHEMA_REGISTRY_URL; cat"}
 	run := exec.Command("ottla", append(append([]string{"run"}, options...), hold...)...)
 	run.Stderr = os.Stderr
 	ottla.Closer = must(run.StdinPipe())
 	output := must(run.StdoutPipe())
 	must(0, run.Start())
-	must(fmt.Fscan(output, &ottla.Brokers, &ottla.AdminURL))
+	line := must(bufio.NewReader(output).ReadString('\n'))
+	fmt.Sscan(line, &ottla.Brokers, &ottla.AdminURL, &ottla.SchemaRegistryURL)
 	go run.Wait()
 	return ottla
 }

@@ -8,15 +8,16 @@ import urllib.request
 
 import pytest
 
-# This program prints the addresses and waits, so the broker ends with pytest, even after a crash.
-HOLD = "import os; e = os.environ; print(e['KAFKA_BROKERS'], e['OTTLA_ADMIN_URL']); os.read(0, 1)"
+# This program prints its variables and waits, so the broker ends with pytest, even after a crash.
+HOLD = "import json, os; print(json.dumps(dict(os.environ))); os.read(0, 1)"
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Ottla:
-    def __init__(self, brokers, admin_url):
+    def __init__(self, env):
+        admin_url = env["OTTLA_ADMIN_URL"]
         scheme, login, place = re.fullmatch("(.*?://)(?:(.*)@)?(.*)", admin_url).groups("")
-        self.brokers, self.admin_url = brokers, scheme + place
+        self.env, self.brokers, self.admin_url = env, env["KAFKA_BROKERS"], scheme + place
         self.headers = {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}
 
     def call(self, method, path, **body):
@@ -34,7 +35,7 @@ class Ottla:
 def ottla():
     command = ["ottla", "run", "--dev", "--admin-port", "0", "--", sys.executable, "-uc", HOLD]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as run:
-        addresses = run.stdout.readline().split()
-        assert addresses, "ottla has not started"
-        yield Ottla(*addresses)
+        variables = run.stdout.readline()
+        assert variables, "ottla has not started"
+        yield Ottla(json.loads(variables))
     assert run.returncode == 0, "ottla has failed"

@@ -1,5 +1,4 @@
 import json
-import os
 import pathlib
 import subprocess
 import sys
@@ -11,7 +10,7 @@ import pytest
 def billing(ottla):
     ottla.call("POST", "/topics", topics=["orders", "invoices", "rejected"])
     command = [sys.executable, pathlib.Path(__file__).with_name("billing.py")]
-    with subprocess.Popen(command, env={**os.environ, "KAFKA_BROKERS": ottla.brokers}) as service:
+    with subprocess.Popen(command, env=ottla.env) as service:
         yield
         service.terminate()
 

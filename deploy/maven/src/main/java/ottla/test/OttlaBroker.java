@@ -6,15 +6,18 @@ import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A broker or cluster that Ottla's admin port has added, with its own topics and groups. */
 public final class OttlaBroker implements AutoCloseable {
   private final String path;
   private final String bootstrapServers;
+  private final String answer;
   private final AtomicBoolean isClosed = new AtomicBoolean();
 
   private OttlaBroker(String answer) {
+    this.answer = answer;
     path = "/brokers/" + Json.field(answer, "id").orElseThrow();
     bootstrapServers = Json.field(answer, "bootstrapServers").orElseThrow();
   }
@@ -30,6 +33,16 @@ public final class OttlaBroker implements AutoCloseable {
   /** Returns HOST:PORT of each node, with commas between them. */
   public String bootstrapServers() {
     return bootstrapServers;
+  }
+
+  /** Returns the URL of this broker's own Schema Registry. It has one if the run has one. */
+  public Optional<String> schemaRegistryUrl() {
+    return Json.field(answer, "schemaRegistryUrl");
+  }
+
+  /** Returns the PEM certificate that clients must trust, if the broker has TLS. */
+  public Optional<String> ca() {
+    return Json.field(answer, "ca");
   }
 
   /** Waits until the group has no lag. Throws IllegalStateException if that takes too long. */

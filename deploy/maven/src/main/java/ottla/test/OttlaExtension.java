@@ -25,7 +25,9 @@ public final class OttlaExtension implements
 
   private final List<Object> topics = new ArrayList<>();
   private final Map<String, String> properties = new LinkedHashMap<>();
-  private int brokers = 1;
+  private final List<Object> users = new ArrayList<>();
+  private final Map<String, Object> fields =
+      new LinkedHashMap<>(Map.of("topics", topics, "properties", properties));
   private volatile OttlaBroker latest;
 
   public OttlaExtension topic(String name, int partitions) {
@@ -41,7 +43,26 @@ public final class OttlaExtension implements
 
   /** Asks for a cluster of so many nodes. */
   public OttlaExtension brokers(int count) {
-    brokers = count;
+    fields.put("brokers", count);
+    return this;
+  }
+
+  /** Asks for a Schema Registry, even if the run has none. */
+  public OttlaExtension schemaRegistry() {
+    fields.put("schemaRegistry", true);
+    return this;
+  }
+
+  /** Adds a user. Clients must then log in with SASL. */
+  public OttlaExtension user(String username, String password) {
+    users.add(Map.of("username", username, "password", password));
+    fields.put("users", users);
+    return this;
+  }
+
+  /** Encrypts connections. Clients must trust {@link OttlaBroker#ca}. */
+  public OttlaExtension tls() {
+    fields.put("tls", true);
     return this;
   }
 
@@ -85,8 +106,7 @@ public final class OttlaExtension implements
   private OttlaBroker brokerOf(ExtensionContext context) {
     Started started = store(context).get(Started.class, Started.class);
     if (started != null) return started.broker();
-    OttlaBroker broker =
-        OttlaBroker.start(Map.of("topics", topics, "properties", properties, "brokers", brokers));
+    OttlaBroker broker = OttlaBroker.start(fields);
     store(context).put(Started.class, new Started(broker, context.getUniqueId()));
     latest = broker;
     return broker;

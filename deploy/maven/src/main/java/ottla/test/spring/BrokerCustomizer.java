@@ -14,6 +14,7 @@ import org.springframework.kafka.test.EmbeddedKafkaBroker;
 import org.springframework.kafka.test.context.EmbeddedKafka;
 import org.springframework.test.context.ContextCustomizer;
 import org.springframework.test.context.MergedContextConfiguration;
+import ottla.test.OttlaBroker;
 
 /** Starts the broker of a context, and offers it as an EmbeddedKafkaBroker and an OttlaBroker. */
 record BrokerCustomizer(EmbeddedKafka kafka) implements ContextCustomizer {
@@ -23,7 +24,7 @@ record BrokerCustomizer(EmbeddedKafka kafka) implements ContextCustomizer {
     ConfigurableEnvironment environment = context.getEnvironment();
     OttlaKafkaBroker broker =
         AnnotatedBroker.start(kafka, environment::resolvePlaceholders, context);
-    redirectVariables(environment.getPropertySources(), broker.getBrokersAsString());
+    redirectVariables(environment.getPropertySources(), broker.ottla());
     ((BeanDefinitionRegistry) context.getBeanFactory()).registerBeanDefinition(
         EmbeddedKafkaBroker.BEAN_NAME,
         new RootBeanDefinition(EmbeddedKafkaBroker.class, () -> broker));
@@ -31,15 +32,19 @@ record BrokerCustomizer(EmbeddedKafka kafka) implements ContextCustomizer {
   }
 
   /**
-   * Gives the variables of {@code ottla run} the address of this broker. KAFKA_BOOTSTRAP_SERVERS
-   * overrides a property kafka.bootstrap-servers, and would lead the application to another one.
+   * Gives the variables of {@code ottla run} the addresses of this broker and its registry.
+   * KAFKA_BOOTSTRAP_SERVERS overrides a property kafka.bootstrap-servers, and would lead the
+   * application to another broker.
    */
-  private static void redirectVariables(MutablePropertySources sources, String address) {
+  private static void redirectVariables(MutablePropertySources sources, OttlaBroker broker) {
     String system = SYSTEM_ENVIRONMENT_PROPERTY_SOURCE_NAME;
     if (!sources.contains(system)) return;
     Map<String, Object> variables = new HashMap<>();
     System.getenv().forEach((name, value) -> {
-      if (value.equals(Switch.ADDRESS_OF_RUN)) variables.put(name, address);
+      if (value.equals(Switch.ADDRESS_OF_RUN)) variables.put(name, broker.bootstrapServers());
+      if (value.equals(System.getenv("SCHEMA_REGISTRY_URL")) || name.equals("SCHEMA_REGISTRY_URLS")) {
+        broker.schemaRegistryUrl().ifPresent(url -> variables.put(name, url));
+      }
     });
     // Spring Boot maps the names of variables to properties only in a source with this suffix.
     sources.addBefore(system, new SystemEnvironmentPropertySource("ottla-" + system, variables));
