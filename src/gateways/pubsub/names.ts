@@ -82,9 +82,13 @@ export class Names {
   }
 }
 
-/** Returns a valid Kafka name that is unique to the resource, since no id begins with a hyphen. */
-export function hashedName({ name, project, id }: ResourceName): string {
-  const hash = createHash('sha256').update(name).digest('hex').slice(0, 24)
+/**
+ * Returns a valid Kafka name that is unique to the resource, since no id begins with a hyphen.
+ * Each `number` gives another.
+ */
+export function hashedName({ name, project, id }: ResourceName, number?: number): string {
+  const hashed = number === undefined ? name : `${name}/${number}`
+  const hash = createHash('sha256').update(hashed).digest('hex').slice(0, 24)
   const readable = id.replace(/[~+%]/g, '-').slice(0, 100)
   return `${PREFIX}${project.replace(/[^A-Za-z0-9-]/g, '_')}.-${hash}-${readable}`
 }

@@ -31,9 +31,7 @@ export async function createWithSettings(
   // The settings are stored first, so that the topic has them even if this node dies.
   if (hasAny(settings)) {
     await store.change(async () => {
-      const stored = store.topics.get(name)
-      const isTaken = stored?.topicId && (await directory.exists(stored))
-      if (isTaken) throw alreadyExists(name)
+      await refuseTaken(gateway, name)
       const records = [store.topics.put({ ...planned, topicId: NO_TOPIC_ID })]
       return { records, result: undefined }
     })
@@ -53,8 +51,21 @@ export async function createWithSettings(
     return topicId
   })
   const topic = { ...planned, kafkaTopic, topicId }
-  await store.write(() => [store.topics.put(topic)])
+  await store.change(async () => {
+    // Kafka tells only one caller that it has created the usual name. For others, the store does.
+    if (kafkaTopic !== planned.kafkaTopic) await refuseTaken(gateway, name)
+    return { records: [store.topics.put(topic)], result: undefined }
+  })
+  if (kafkaTopic !== planned.kafkaTopic) {
+    const fields = { topic: name, kafkaTopic }
+    context.env.logger.warn(fields, 'a topic of Pub/Sub has another name in Kafka than usual')
+  }
   return topic
+}
+
+async function refuseTaken({ directory, store }: Gateway, name: string): Promise<void> {
+  const stored = store.topics.get(name)
+  if (stored?.topicId && (await directory.exists(stored))) throw alreadyExists(name)
 }
 
 function hasAny({ labels, retentionMs, storagePolicy, schema }: TopicSettings): boolean {
@@ -63,7 +74,7 @@ function hasAny({ labels, retentionMs, storagePolicy, schema }: TopicSettings): 
 
 /** Creates the Kafka topic, and resolves to the name that it has got. */
 async function createInKafka(
-  { client, names }: Gateway,
+  { client, names, store }: Gateway,
   resource: ResourceName,
   { retentionMs = 0 }: TopicSettings,
   user: EndUser,
@@ -74,15 +85,20 @@ async function createInKafka(
     ['retention.bytes', '-1'],
     ['retention.ms', String(Math.ceil(Math.max(retentionMs, DEFAULT_RETENTION_MS)))],
   ])
+  const kept = new Set(store.deletedTopics.all().map(({ topic }) => topic.kafkaTopic))
+  let name = names.inKafka(resource)
   try {
-    await createTopic(client, { name: names.inKafka(resource), configs })
-    return names.inKafka(resource)
+    if (!kept.has(name)) {
+      await createTopic(client, { name, configs })
+      return name
+    }
   } catch (error) {
     if (hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) throw alreadyExists(resource.name)
     if (!hasCode(error, ErrorCode.INVALID_TOPIC_EXCEPTION)) throw error
   }
-  // Kafka refuses names that collide, such as `a.b` and `a_b`, so a hashed name is used.
-  const name = hashedName(resource)
+  // The name is that of a deleted topic with messages, or collides, as `a.b` does with `a_b`.
+  name = hashedName(resource)
+  for (let number = 2; kept.has(name); number++) name = hashedName(resource, number)
   authorizeCreation(user, name)
   await createTopic(client, { name, configs }).catch((error: unknown) => {
     // An existing topic of this name is left from an interrupted creation.

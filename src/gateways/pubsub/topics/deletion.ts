@@ -8,6 +8,7 @@ import type { Timer } from '../../../env/env.ts'
 import { groupIdOf } from '../delivery/terms.ts'
 import { identityOf } from '../directory.ts'
 import type { Gateway } from '../gateway.ts'
+import { parseName } from '../names.ts'
 import { notFound } from '../status.ts'
 import type { StoredSubscription, TopicIdentity } from '../stored.ts'
 
@@ -16,7 +17,7 @@ const RETRY_MS = 5_000
 
 /**
  * Deletes topics. If subscriptions still have messages, the Kafka topic stays, hidden and closed to
- * writers, until its last subscription ends or its name is needed.
+ * writers, until its last subscription ends.
  */
 export class Deletion {
   readonly #gateway: Gateway
@@ -41,7 +42,7 @@ export class Deletion {
     const isKept = context.config.get('delete.topic.enable') && (await this.#hasMessages(topic))
     if (!isKept) {
       if (!(await this.#remove(topic))) throw notFound(name)
-      return
+      return this.sweep()
     }
     await store.write(() => {
       if (store.deletedTopics.get(topicId) !== undefined) throw notFound(name)
@@ -55,10 +56,10 @@ export class Deletion {
     ])
   }
 
-  /** Removes what is kept of an earlier topic with this name. */
-  async removeDeleted(name: string): Promise<void> {
+  /** Removes the earlier topics with this name whose subscriptions have no messages left. */
+  async removeDrained(name: string): Promise<void> {
     for (const { topic } of this.#gateway.store.deletedTopics.all()) {
-      if (topic.name === name) await this.#remove(topic)
+      if (topic.name === name && !(await this.#hasMessages(topic))) await this.#remove(topic)
     }
   }
 
@@ -70,7 +71,7 @@ export class Deletion {
       await store.catchUp()
       const needed = new Set(this.#attached().map(({ topic }) => topic.topicId))
       for (const { topic } of store.deletedTopics.all()) {
-        if (!needed.has(topic.topicId)) await this.#remove(topic)
+        if (!needed.has(topic.topicId) && !this.#guardsName(topic)) await this.#remove(topic)
       }
     } catch (err) {
       context.env.logger.debug({ err }, 'cannot remove the Kafka topic of a deleted topic')
@@ -111,6 +112,16 @@ export class Deletion {
     return wasThere
   }
 
+  /**
+   * Whether the topic was created again under another name in Kafka. Without the closed topic, a
+   * Kafka producer could create the usual name, whose records no subscription would get.
+   */
+  #guardsName({ name, kafkaTopic }: TopicIdentity): boolean {
+    const { names, store } = this.#gateway
+    const usual = names.inKafka(parseName('topics', name))
+    return kafkaTopic === usual && (store.topics.get(name)?.kafkaTopic ?? usual) !== usual
+  }
+
   #withoutSettings({ name, topicId }: TopicIdentity) {
     const { topics } = this.#gateway.store
     return topics.get(name)?.topicId === topicId ? [topics.remove(name)] : []
@@ -120,11 +131,13 @@ export class Deletion {
     return this.#gateway.store.subscriptions.all().filter(({ isDetached }) => !isDetached)
   }
 
-  /** Resolves to whether a subscription of the topic has unacknowledged or retained messages. */
+  /** Resolves to whether a subscription of the topic has messages, or can seek to some. */
   async #hasMessages({ kafkaTopic, topicId }: TopicIdentity): Promise<boolean> {
-    const { client, directory } = this.#gateway
+    const { client, context, directory, store } = this.#gateway
     const attached = this.#attached().filter(({ topic }) => topic.topicId === topicId)
     if (attached.length === 0) return false
+    const snapshots = store.snapshots.all().filter(({ topic }) => topic.topicId === topicId)
+    if (snapshots.some(({ expireMs }) => expireMs > context.env.clock.now())) return true
     const { partitionCount } = await directory.inKafka(kafkaTopic)
     const hasSome = async (subscription: StoredSubscription) => {
       const { retainAcked, backlog } = subscription

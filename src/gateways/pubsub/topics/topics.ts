@@ -78,7 +78,7 @@ export class Topics {
     authorizeCreation(user, names.inKafka(resource))
     if ((await directory.topic(resource)) !== undefined) throw alreadyExists(given.name)
     const schema = this.#binding(given, user)
-    await this.#deletion.removeDeleted(given.name)
+    await this.#deletion.removeDrained(given.name)
     return createWithSettings(this.#gateway, resource, { schema, ...settings }, user)
   }
 

@@ -68,14 +68,47 @@ describe('a deleted topic', () => {
     expect(await drain('retains-true')).toBe(1)
   })
 
-  it('makes way for a new one, which feeds no old subscription', async () => {
+  it('keeps the messages of its subscriptions however often it is created again', async () => {
     await withBacklog('again')
+    for (const id of ['again-2', 'again-3', 'again-4']) {
+      await done('DELETE topics/again')
+      await done('PUT topics/again', { labels: { id } })
+      await done(`PUT subscriptions/${id}`, { topic: 'projects/default/topics/again' })
+      await done('POST topics/again:publish', ONE_MESSAGE)
+    }
+    expect((await done('GET topics')).match(/topics\/again"/g)).toHaveLength(1)
+    expect(await done('GET subscriptions/again')).toContain('_deleted-topic_')
+    for (const id of ['again', 'again-2', 'again-3', 'again-4']) {
+      expect(await drain(id)).toBe(1)
+      await done(`DELETE subscriptions/${id}`)
+    }
+    // A Kafka producer must not get a topic of the usual name, which no subscription reads.
+    await expect(gateway.broker.produce('again', [{ value: 'a' }])).rejects.toThrow(
+      /max.message.bytes/,
+    )
     await done('DELETE topics/again')
-    await done('PUT topics/again', {})
-    await done('POST topics/again:publish', ONE_MESSAGE)
-    expect(await drain('again')).toBe(0)
-    await done('DELETE subscriptions/again')
-    expect(await gateway.broker.records('again')).toHaveLength(1)
+    expect(await isInKafka('again')).toBe(false)
+  })
+
+  it('gives its name in Kafka to a new one, once its subscriptions have no messages', async () => {
+    await withBacklog('drained')
+    await done('DELETE topics/drained')
+    expect(await drain('drained')).toBe(1)
+    await done('PUT topics/drained', {})
+    await done('POST topics/drained:publish', ONE_MESSAGE)
+    expect(await drain('drained')).toBe(0)
+    await done('DELETE subscriptions/drained')
+    expect(await gateway.broker.records('drained')).toHaveLength(1)
+  })
+
+  it('stays for a snapshot to which a subscription can seek', async () => {
+    await withBacklog('sought')
+    await done('PUT snapshots/sought', { subscription: 'projects/default/subscriptions/sought' })
+    expect(await drain('sought')).toBe(1)
+    await done('DELETE topics/sought')
+    await done('PUT topics/sought', {})
+    await done('POST subscriptions/sought:seek', { snapshot: 'projects/default/snapshots/sought' })
+    expect(await drain('sought')).toBe(1)
   })
 
   it('leaves Kafka when its last subscription expires', async () => {
