@@ -1,15 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { type LogLine, recordingLogger } from '../recording-logger.ts'
 import { startGateway, startGuardedGateway, type TestGateway } from './gateway.ts'
 import { expectDescribed } from './openapi.ts'
 
 const INDEXED = { 'ottla.key.index': 'true' }
 const KEY_PATH = '/v1/topics/{topic}/keys/{key}'
 
-const log: LogLine[] = []
 let gateway: TestGateway
 beforeAll(async () => {
-  gateway = await startGateway({ logger: recordingLogger(log, ['warn']) })
+  gateway = await startGateway()
 })
 afterAll(() => gateway.close())
 
@@ -167,13 +165,10 @@ describe('conditional append', () => {
     expect(await valuesOf(topic, 'a')).toEqual([])
   })
 
-  it('stores records whose If-None-Match has no effect, and warns once', async () => {
+  it('refuses an If-None-Match that it cannot check, and stores nothing', async () => {
     const topic = await gateway.topic(1, INDEXED)
-    for (const value of [1, 2]) await post(topic, 'key=a', [value], { 'if-none-match': '"7"' })
-    expect(await valuesOf(topic, 'a')).toEqual([1, 2])
-    await expect
-      .poll(() => log.filter(({ message }) => message.includes('If-None-Match')))
-      .toHaveLength(1)
+    expect((await post(topic, 'key=a', [1], { 'if-none-match': '"7"' })).status).toBe(400)
+    expect(await valuesOf(topic, 'a')).toEqual([])
   })
 
   it('refuses what cannot be checked', async () => {

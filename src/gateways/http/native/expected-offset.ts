@@ -11,13 +11,12 @@ import {
 import { shown } from '../../../services/input/input-error.ts'
 import type { BodyRecord } from './json-body.ts'
 
-/**
- * Returns the offset that a request expects by its query or headers. Calls `onIgnored` for an
- * If-None-Match other than `*`. Throws `HttpError`.
- */
-export function expectedOffsetIn(request: HttpRequest, onIgnored: () => void): number | undefined {
+/** Returns the offset that a request expects by its query or headers. Throws `HttpError`. */
+export function expectedOffsetIn(request: HttpRequest): number | undefined {
   const [matching, notMatching] = [request.header('if-match'), request.header('if-none-match')]
-  if (notMatching !== undefined && notMatching !== '*') onIgnored()
+  if (notMatching !== undefined && notMatching !== '*') {
+    throw new HttpError(400, 'If-None-Match must be *. To expect an offset, send If-Match')
+  }
   const offsets = [
     parsed('expected-offset', request.query.get('expected-offset') ?? undefined),
     parsed(EXPECTED_OFFSET_HEADER, request.header(EXPECTED_OFFSET_HEADER)),

@@ -16,7 +16,7 @@ const typesByName = new Map(Object.entries(OPTION_TYPES))
 
 const CONDITIONS = {
   'If-Match': 'The ETag of a key, in place of expected-offset.',
-  'If-None-Match': '`*` stands for expected-offset=-1. Any other value has no effect.',
+  'If-None-Match': '`*` stands for expected-offset=-1. Any other value is refused.',
   'Ottla-Expected-Offset': 'The same as expected-offset.',
 }
 

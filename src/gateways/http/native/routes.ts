@@ -1,4 +1,3 @@
-import { once } from '../../../base/once.ts'
 import { requireKeyIndex } from '../../../client/keys.ts'
 import type { Handler } from '../../../http/http-port.ts'
 import { logIn } from '../../../http/listener-security.ts'
@@ -20,14 +19,11 @@ function postRecords(gateway: Gateway): Handler {
   const encoder = gateway.context.schemas.encoder()
   const maxBytes = gateway.context.config.get('ottla.http.max.body.bytes')
   const { clock } = gateway.client.world
-  const warnOfIgnored = once(() =>
-    gateway.context.env.logger.warn({}, 'If-None-Match has no effect unless it is *'),
-  )
   return async (request, { topic = '' }) => {
     const user = await logIn(gateway.security, request, REALM)
     checkMayPublish(user, topic)
     const options = recordOptionsOf(request.query)
-    const expectedOffset = expectedOffsetIn(request, warnOfIgnored)
+    const expectedOffset = expectedOffsetIn(request)
     return gateway.bodies.with(request, user, async (body) => {
       let { records, placeOf } = await inTurns(clock, recordsOfBody(request, body, options))
       if (options !== NO_OPTIONS) {
