@@ -3,6 +3,7 @@ import type { JsonObject } from '../../base/json/json.ts'
 import { WORKER_FAILED } from '../../base/known-phrases.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Logger, Timer } from '../../env/env.ts'
+import { withoutRecord } from '../notices/shown-record.ts'
 import type { OwnerRights } from '../owners.ts'
 import type { Job, Status } from './job.ts'
 import { type Failure, JobError } from './messages.ts'
@@ -161,7 +162,7 @@ export class Runner {
     const { clock } = client.world
     const message = errorText(error).slice(0, MAX_ERROR_CHARACTERS)
     const isNew = ranMs > HEALTHY_MS || message !== this.#status.lastError?.message
-    const fields = { [kind.noun]: this.#job.name, reason: message }
+    const fields = { [kind.noun]: this.#job.name, reason: withoutRecord(message) }
     const cause = error instanceof JobError ? error.failure.kind : 'unavailable'
     const lastError = { message, time: clock.now() }
     this.#set({ choices: (error instanceof JobError && error.failure.choices) || [] })
