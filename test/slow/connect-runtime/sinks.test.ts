@@ -76,6 +76,9 @@ describe.concurrent('a sink', () => {
     expect(tasks[0]?.trace).toMatch(
       /^The record at offset 1 of bad-0 has a value.*errors.tolerance/,
     )
+    expect(tasks[0]?.trace).toMatch(/\nThe record: key k, value 0x7bff$/)
+    expect(rig.log.join()).toContain('offset 1 of bad-0')
+    expect(rig.log.join()).not.toContain('0x7bff')
     expect([linesOf('bad'), await rig.offsets('bad')]).toEqual([['bad-0@0 a'], [1]])
     await connectors.patch(caller, 'bad', {
       ...deadLettersIn('bad.dead'),

@@ -18,6 +18,8 @@ export interface TaskContext {
   readonly referredKeys?: readonly string[]
   /** The columns of unwrapped change events that the connector's transforms are to hide. */
   readonly hiddenColumns?: readonly string[]
+  /** Whether an error may show a record, since no transform and no list of fields hides a part. */
+  readonly showsRecords?: boolean
   readonly clock: Clock
   readonly logger: Logger
   /**

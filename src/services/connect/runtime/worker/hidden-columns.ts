@@ -7,6 +7,17 @@ const UNWRAPS = /^(ExtractNewRecordState|UnwrapFromEnvelope)$/
 const KEEPS_NAMES =
   /\$Key$|^(Cast|MaskField|TimestampConverter)\$|^(Regex|Timestamp|ByLogicalTable|ToLogicalTopic)Router$|^(Filter|InsertHeader|DropHeaders|ValueToKey)$/
 
+const HIDES = /^(MaskField|ReplaceField|ExtractField|HeaderFrom)\$|^(EventRouter|Filter)$/
+const FIELD_LISTS = ['field.include.list', 'field.exclude.list', 'fields.whitelist']
+
+/** Whether a transform or a sink's list of fields keeps a part of the input from the output. */
+export function hidesAnything({ transforms, connector }: TaskSettings): boolean {
+  return (
+    transforms.some(({ className }) => HIDES.test(simpleName(className))) ||
+    FIELD_LISTS.some((key) => connector.config[key])
+  )
+}
+
 /**
  * Returns the fields that `MaskField` masks or `ReplaceField` excludes, as far as they can only be
  * columns of a source's tables.

@@ -196,6 +196,7 @@ class SinkRun {
         { topic: raw.topic, partition: raw.partition, offset: raw.offset },
         stage,
         error,
+        raw,
       )
     } catch (failure) {
       return failure
@@ -208,9 +209,10 @@ class SinkRun {
     return undefined
   }
 
-  async #reject({ origin }: SinkRecord, error: DataError): Promise<void> {
+  async #reject(record: SinkRecord, error: DataError): Promise<void> {
+    const { origin } = record
     const stage: Stage = { name: 'TASK_PUT', className: this.#run.task.plan.connector.className }
-    tolerate(this.#run, origin, stage, error)
+    tolerate(this.#run, origin, stage, error, record)
     await this.#deadLetters?.letters.send(
       await this.#deadLetters.originals.find(origin),
       stage,

@@ -117,7 +117,7 @@ class SourceRun {
         if (!this.#topics.takes(record)) await this.#topics.admit(record)
       } catch (error) {
         if (!(error instanceof DataError)) throw error
-        tolerate(this.#run, { topic: each.topic }, conversion.stage, error)
+        tolerate(this.#run, { topic: each.topic }, conversion.stage, error, each)
         continue
       }
       if (isSnapshot && !this.#marks.has(record.topic)) await this.#marks.begin(record.topic)

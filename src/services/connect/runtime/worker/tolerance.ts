@@ -1,5 +1,9 @@
+import { isUtf8 } from 'node:buffer'
+import { withRecord } from '../../../notices/shown-record.ts'
+import { jsonWriter, schemalessText } from '../../data/json-text.ts'
 import type { Origin } from '../../data/record.ts'
-import { ConnectError, type DataError } from '../../errors.ts'
+import type { Data } from '../../data/schema.ts'
+import { ConnectError, DataError } from '../../errors.ts'
 import type { Stage } from './conversion.ts'
 import type { RunContext } from './run.ts'
 
@@ -17,12 +21,19 @@ const HOW_TO_SKIP = {
   sink: 'To go on without such records, set errors.tolerance=all, and errors.deadletterqueue.topic.name to keep them.',
 }
 
+const READABLE = { hasNumericDecimals: true, replacesNullWithDefault: false }
+const PAYLOAD = ',"payload":'
+
+/** A key or a value, as it is in the topic or converted. */
+type Part = Buffer | null | Data
+
 /** Counts and logs a bad record, or throws `ConnectError` if it fails the task (KIP-298). */
 export function tolerate(
   { task, reporter, context }: RunContext,
   place: Origin | { readonly topic: string },
   stage: Stage,
   error: DataError,
+  { key, value }: { readonly key: Part; readonly value: Part },
 ): void {
   const { isTolerant, isLogged, logsOrigin } = task.plan.errors
   const isRead = 'offset' in place
@@ -36,8 +47,29 @@ export function tolerate(
       : `A record for the topic ${place.topic}`
     const reason = error.message.replace(/\.?$/, '.')
     const how = HOW_TO_SKIP[isRead ? 'sink' : 'source']
-    throw new ConnectError(`${record} ${PARTS[stage.name]}: ${reason} ${how}`, { cause: error })
+    const shown = context.showsRecords ? `key ${textOf(key)}, value ${textOf(value)}` : undefined
+    const message = withRecord(`${record} ${PARTS[stage.name]}: ${reason} ${how}`, shown)
+    throw new ConnectError(message, { cause: error })
   }
   reporter.counts.errors++
   reporter.changed()
+}
+
+function textOf(part: Part): string {
+  if (part === null) return 'null'
+  if (Buffer.isBuffer(part)) {
+    if (!isUtf8(part)) return `0x${part.toString('hex')}`
+    // JsonConverter puts the schema first, which would fill the room.
+    const text = part.toString()
+    const start = text.startsWith('{"schema":') ? text.indexOf(PAYLOAD) : -1
+    return start === -1 ? text : `{…${text.slice(start)}`
+  }
+  try {
+    return part.schema === null
+      ? schemalessText(part.value)
+      : jsonWriter(part.schema, READABLE)(part.value)
+  } catch (error) {
+    if (error instanceof DataError) return 'that does not fit its schema'
+    throw error
+  }
 }

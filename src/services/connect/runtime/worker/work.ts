@@ -11,7 +11,7 @@ import { codecOf } from './client-options.ts'
 import { Conversion, type Steps } from './conversion.ts'
 import { failureOf } from './failures.ts'
 import { guardedStores } from './guarded-stores.ts'
-import { hiddenColumnsOf } from './hidden-columns.ts'
+import { hiddenColumnsOf, hidesAnything } from './hidden-columns.ts'
 import { Reporter } from './reporter.ts'
 import { addRetries } from './retries.ts'
 import type { RunContext, WorkerDependencies } from './run.ts'
@@ -67,6 +67,7 @@ async function runConnector(
     config: connector.config,
     referredKeys: task.referredKeys,
     hiddenColumns: hiddenColumnsOf(task.plan),
+    showsRecords: !hidesAnything(task.plan),
     clock,
     logger: reporter.logger(),
     signal: ending.signal,

@@ -31,6 +31,7 @@ import { workWith } from '../../../../../src/services/connect/runtime/worker/wor
 import { Writer } from '../../../../../src/services/connect/runtime/writer.ts'
 import { validate } from '../../../../../src/services/connect/validation/validate.ts'
 import { noticeOf } from '../../../../../src/services/notices/notice.ts'
+import { withoutRecord } from '../../../../../src/services/notices/shown-record.ts'
 import {
   SNAPSHOT_HEADER,
   snapshotStartsOf,
@@ -365,6 +366,41 @@ it('max.request.size is the limit of a record', async () => {
   await expect(send(['large'], upTo(5e6), text)).rejects.toThrow('max.request.size')
   await send(['large'], upTo(6e6), text)
   expect(await broker.records('large')).toHaveLength(1)
+})
+
+describe('the error for a bad record', () => {
+  const messageOf = (result: Promise<unknown>) =>
+    result.then(String, (error: Error) => error.message)
+  const LIMIT = { 'producer.override.max.request.size': '1000' }
+
+  it('shows its start, without secrets and control characters', async () => {
+    const message = await messageOf(send(['shown'], LIMIT, `swordfish\u009b${'x'.repeat(2_000)}`))
+    expect(message).toMatch(/\nThe record: key null, value "\$\{env:PASSWORD\}[ -~]+x…$/)
+    expect(withoutRecord(message)).toMatch(/errors.tolerance=all.$/)
+  })
+
+  it('shows the bytes that a sink cannot convert, without the schema before them', async () => {
+    await broker.produce('unfit', ['{"schema":{"type":"int8"},"payload":300}'])
+    const sink: StartSink = async () => ({
+      open: async () => [],
+      put: async ({ positions }) => positions,
+      close: async () => undefined,
+    })
+    const config = { name: 'unfit', 'connector.class': 'Lines', topics: 'unfit' }
+    const message = await messageOf(
+      run({ ...config, 'value.converter': 'JsonConverter' }, { sink }),
+    )
+    expect(message).toMatch(
+      /offset 0 of unfit-0.*\nThe record: key null, value \{…,"payload":300\}$/,
+    )
+  })
+
+  it('shows nothing if a transform is to hide a part', async () => {
+    const mask = prefixed('transforms.t', { type: 'MaskField$Value', fields: 'email' })
+    const message = await messageOf(send(['masked'], { transforms: 't', ...mask }, 'a@example.com'))
+    expect(message).toContain('cannot be transformed')
+    expect(message).not.toContain('example')
+  })
 })
 
 describe('an outage of the registry', () => {
