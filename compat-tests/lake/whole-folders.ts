@@ -88,7 +88,9 @@ async function ofPlainJson(): Promise<Folder[]> {
   })
   return Promise.all([
     folderOf('fields that are empty at first', 'empty', OPTIONAL_FIELDS, { [PORTABLE]: 'false' }),
-    folderOf('values that contradict their columns', 'contradictions', CONTRADICTIONS),
+    folderOf('values that contradict their columns', 'contradictions', CONTRADICTIONS, {
+      'ottla.parquet.on.type.change': 'rescue',
+    }),
   ])
 }
 

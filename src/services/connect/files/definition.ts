@@ -28,6 +28,7 @@ import {
   partsOf,
   RESCUED_COLUMN,
   TAGS_KEY,
+  TYPE_CHANGE_KEY,
 } from './settings.ts'
 
 const INTERVAL = { type: 'LONG', min: -1 } as const
@@ -93,7 +94,14 @@ export const s3Sink: ConnectorDefinition = {
     key('parquet.codec', 'snappy', 'The compression within Parquet.', {
       values: ['none', 'snappy', 'gzip', 'zstd'],
     }),
-    flag(PORTABLE_KEY, false, 'Whether columns get types that Spark reads, and keep them.'),
+    key(PORTABLE_KEY, null, 'Whether all readers take the types. Default: true in a new folder.', {
+      type: 'BOOLEAN',
+    }),
+    choice(
+      TYPE_CHANGE_KEY,
+      ['fail', 'rescue', 'allow'],
+      'For a value that its column cannot hold.',
+    ),
     key('s3.compression.type', 'none', 'The compression of JSON Lines and raw files.', {
       values: ['none', 'gzip'],
     }),
@@ -186,7 +194,11 @@ function withoutEffect(config: Config): WithoutEffect[] {
   const isByTime = /^(TimeBased|Daily|Hourly)/.test(partitioner)
   const extractor = config['timestamp.extractor']
   return [
-    [['parquet.codec', PORTABLE_KEY], !uses(PARQUET_FORMAT), 'without ParquetFormat'],
+    [
+      ['parquet.codec', PORTABLE_KEY, TYPE_CHANGE_KEY],
+      !uses(PARQUET_FORMAT),
+      'without ParquetFormat',
+    ],
     [['avro.codec'], !uses(AVRO_FORMAT), 'without AvroFormat'],
     [['json.decimal.format'], !uses(JSON_FORMAT), 'without JsonFormat'],
     [['s3.compression.type'], !uses(JSON_FORMAT, BYTES_FORMAT), 'on Parquet: see parquet.codec'],
@@ -276,7 +288,7 @@ function formatProblems(config: Config): Rule[] {
 function nameProblems(config: Config): Rule[] {
   const names = ADDED_COLUMNS.map((part) => config[addedKey(part)]?.toLowerCase())
   const fields = partitionFieldsOf(config)
-  const taken = config[PORTABLE_KEY] === 'true' ? [RESCUED_COLUMN] : []
+  const taken = config[TYPE_CHANGE_KEY] === 'rescue' ? [RESCUED_COLUMN] : []
   return [
     ...['topics.dir', 'tombstone.encoded.partition'].map(
       (key): Rule => [

@@ -19,7 +19,8 @@ export const FORMAT_KEYS = {
 export const MAX_OPEN_FILES = 1_000
 export const TAGS_KEY = 's3.object.tagging.key.value.pairs'
 export const PORTABLE_KEY = 'ottla.parquet.portable.types'
-/** With portable types, this column has the values that do not fit their own. */
+export const TYPE_CHANGE_KEY = 'ottla.parquet.on.type.change'
+/** With `rescue`, this column has the values that do not fit their own. */
 export const RESCUED_COLUMN = '_rescued_data'
 
 export const ADDED_COLUMNS = ['topic', 'partition', 'offset', 'timestamp', 'key'] as const

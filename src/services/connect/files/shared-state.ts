@@ -1,6 +1,7 @@
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
 import { type Notice, noticeOf } from '../../notices/notice.ts'
+import { ConnectError } from '../errors.ts'
 import type { SinkContext } from '../plugins/task.ts'
 import { shortenText } from '../plugins/values.ts'
 import { joinPaths } from './paths.ts'
@@ -77,8 +78,9 @@ export class SharedState {
   set(name: string, value: JsonObject): void {
     const entries = this.#entries + Number(this.read(name) === undefined)
     if (entries > MAX_ENTRIES || Buffer.byteLength(JSON.stringify(value)) > MAX_ENTRY_BYTES) {
-      this.#add(`the columns of ${name} are beyond what the sink remembers across a restart`)
-      return
+      throw new ConnectError(
+        `The sink cannot remember the columns of ${name}, so it could not keep their types. It has room for 10,000 topics with 900 KiB of columns each. Give some topics another connector, or leave fields out with ReplaceField.`,
+      )
     }
     this.#entries = entries
     this.#changed.set(name, value)

@@ -21,6 +21,7 @@ import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../plugins/tas
 import { listIn } from '../plugins/values.ts'
 import { AddedColumns } from './added-columns.ts'
 import { contentStarter } from './formats.ts'
+import { TypeChangeError } from './parquet/type-change.ts'
 import {
   type EndedFiles,
   type FileRules,
@@ -121,7 +122,7 @@ class FileSink implements SinkTask {
       const nowMs = this.#context.clock.now()
       for (const record of records) {
         const error = this.#add(record)
-        if (error !== undefined) await this.#context.reject(record, error)
+        if (error !== undefined) await this.#reject(record, error)
         const isOver = this.#openBytes + this.#endedBytes > this.#maxWaitingBytes
         if (isOver) this.#endLargest()
         const areMany =
@@ -177,6 +178,19 @@ class FileSink implements SinkTask {
     }
     this.#openBytes += files.sizeBytes - before
     return undefined
+  }
+
+  async #reject(record: SinkRecord, error: DataError): Promise<void> {
+    try {
+      await this.#context.reject(record, error)
+    } catch (failure) {
+      // The records of the former type are stored, or they would give a new folder that type too.
+      if (error instanceof TypeChangeError) {
+        for (const files of this.#all()) files.end()
+        await this.#storeEnded()
+      }
+      throw failure
+    }
   }
 
   #endLargest(): void {

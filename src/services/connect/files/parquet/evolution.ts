@@ -1,6 +1,5 @@
 /** Compares a file's columns with those of earlier files, since readers combine the files. */
 import { shortenText } from '../../plugins/values.ts'
-import { PORTABLE_KEY } from '../settings.ts'
 import type { ColumnType, StructType } from './column-type.ts'
 import { storedName } from './stored-type.ts'
 
@@ -82,7 +81,5 @@ function changeOf(old: ColumnType | undefined, next: ColumnType): string | undef
     return `is text, since no other type holds all its values: ${AS_TEXT}${earlier}`
   }
   if (old === undefined || storedName(old) === storedName(next)) return undefined
-  const isAvoidable = old.kind === 'integer' && old.bits === 53 && next.kind === 'float'
-  const advice = isAvoidable ? `. In a new folder, ${PORTABLE_KEY}=true prevents that` : ''
-  return `has changed its type from ${storedName(old)} to ${storedName(next)}, so a reader of all files may alter its values, or fail${advice}`
+  return `has changed its type from ${storedName(old)} to ${storedName(next)}, so a reader of all files may alter its values, or fail`
 }

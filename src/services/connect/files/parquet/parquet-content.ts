@@ -7,7 +7,12 @@ import type { Config } from '../../plugins/definition.ts'
 import type { Content } from '../content.ts'
 import { Lines } from '../lines.ts'
 import { rowWriter } from '../row-writer.ts'
-import { type AddedColumn, PORTABLE_KEY, partitionFieldsOf, RESCUED_COLUMN } from '../settings.ts'
+import {
+  type AddedColumn,
+  partitionFieldsOf,
+  RESCUED_COLUMN,
+  TYPE_CHANGE_KEY,
+} from '../settings.ts'
 import type { SharedState, Warn } from '../shared-state.ts'
 import { fullnessOf } from './cells.ts'
 import { type ColumnType, MIXED, mergeTypes, NULL, STRING } from './column-type.ts'
@@ -15,24 +20,27 @@ import { declaredType, rowStyle } from './declared-type.ts'
 import { encodeParquet } from './encode.ts'
 import { holds, inferredType } from './inferred-type.ts'
 import { keepsTypes, rescueValues } from './rescue.ts'
-import { fieldAt, TopicColumns } from './topic-columns.ts'
+import { TopicColumns } from './topic-columns.ts'
+import { fieldAt } from './type-change.ts'
 
 const CUT = 'loses digits, because a timestamp with a zone is stored in microseconds'
 const RESCUED = `is null where a value does not fit its column. That value is in ${RESCUED_COLUMN}`
 
 interface Shared {
   readonly added: readonly AddedColumn[]
-  /** The names of the added columns, and then with portable types that for rescued values. */
+  /** The names of the added columns, and then that for rescued values, if any are. */
   readonly addedNames: readonly string[]
-  readonly isPortable: boolean
+  readonly rescues: boolean
   /** The fields of FieldPartitioner. A folder of such a name has the field's own value. */
   readonly partitionFields: readonly string[]
   readonly clock: Clock
   /** A file begins with the latest types of its topic, so that files seldom differ. */
   readonly columns: TopicColumns
   readonly warn: Warn
-  write(data: Data, topic: string, name: string): string
+  readonly writers: Readonly<Record<'portable' | 'own', Write>>
 }
+
+type Write = (data: Data, topic: string, name: string) => string
 
 export function parquet(
   config: Config,
@@ -40,23 +48,23 @@ export function parquet(
   clock: Clock,
   state: SharedState,
 ): (key: string, topic: string) => Content {
-  const isPortable = config[PORTABLE_KEY] === 'true'
-  const addedNames = [...added.map(({ name }) => name), ...(isPortable ? [RESCUED_COLUMN] : [])]
+  const rescues = config[TYPE_CHANGE_KEY] === 'rescue'
+  const addedNames = [...added.map(({ name }) => name), ...(rescues ? [RESCUED_COLUMN] : [])]
   const shared: Shared = {
     added,
     addedNames,
-    isPortable,
+    rescues,
     partitionFields: partitionFieldsOf(config),
     clock,
-    columns: new TopicColumns(state, addedNames, isPortable),
+    columns: new TopicColumns(state, addedNames, config),
     warn: state.warn,
-    write: warningWriter(state.warn, isPortable),
+    writers: { portable: warningWriter(state.warn, true), own: warningWriter(state.warn, false) },
   }
   return (key, topic) => new ParquetContent(shared, key, topic)
 }
 
 /** Returns the writer of a row or an added column, which warns of fields that lose digits. */
-function warningWriter(warn: Warn, isPortable: boolean): Shared['write'] {
+function warningWriter(warn: Warn, isPortable: boolean): Write {
   let isCut = false
   const style = rowStyle(isPortable, () => {
     isCut = true
@@ -82,6 +90,7 @@ class ParquetContent implements Content {
   readonly #shared: Shared
   readonly #key: string
   readonly #topic: string
+  readonly #isPortable: boolean
   readonly #lines = new Lines()
   /** The types of the value and of each added column. */
   #types: readonly ColumnType[]
@@ -93,6 +102,7 @@ class ParquetContent implements Content {
     this.#shared = shared
     this.#key = key
     this.#topic = topic
+    this.#isPortable = shared.columns.isPortable(topic)
     this.#types = shared.columns.of(topic).map((type) => type ?? NULL)
   }
 
@@ -110,7 +120,8 @@ class ParquetContent implements Content {
   }
 
   prepare(record: SinkRecord, mayRefuse: boolean): (() => void) | undefined {
-    const { added, isPortable, write } = this.#shared
+    const { added, columns, writers } = this.#shared
+    const write = this.#isPortable ? writers.portable : writers.own
     const row = rowOf(record.value)
     const parts = [row]
     let line = `[${write(row, this.#topic, 'value')}`
@@ -121,14 +132,18 @@ class ParquetContent implements Content {
     }
     const add = () => this.#lines.add(`${line}]`)
     if (parts.every(this.#isHeld)) return add
-    const types = this.#widened(parts, mayRefuse)
+    const own = parts.map(({ schema, value }) =>
+      schema === null ? inferredType(value) : declaredType(schema, this.#isPortable),
+    )
+    const areDeclared = parts.map(({ schema }) => schema !== null)
+    const admit = columns.admit(this.#topic, own, areDeclared)
+    const types = this.#widened(own, areDeclared, mayRefuse)
     if (types === undefined) return undefined
     return () => {
+      admit()
       if (types.some((type, index) => type !== this.#types[index])) this.#isFull = undefined
       this.#types = types
-      this.#declared = parts.map(({ schema }, at) =>
-        schema ? declaredType(schema, isPortable) : this.#declared[at],
-      )
+      this.#declared = own.map((type, at) => (areDeclared[at] ? type : this.#declared[at]))
       add()
     }
   }
@@ -143,10 +158,10 @@ class ParquetContent implements Content {
 
   /** Values are rescued only now, since other files may have added columns while this was open. */
   async #takeRows(): Promise<{ chunks: Buffer[]; own: readonly ColumnType[] }> {
-    const { added, clock, columns, isPortable, warn } = this.#shared
+    const { added, clock, columns, rescues, warn } = this.#shared
     const all = { chunks: this.#lines.take(), own: this.#types }
     const [stored] = columns.of(this.#topic)
-    if (!isPortable || this.#declared[0] !== undefined || stored?.kind !== 'struct') return all
+    if (!rescues || this.#declared[0] !== undefined || stored?.kind !== 'struct') return all
     const both = mergeTypes(stored, this.#types[0] ?? NULL, () => MIXED)
     if (keepsTypes(stored, both)) return all
     const onRescue = (path: readonly string[]) => warn(this.#topic, fieldAt(path), RESCUED)
@@ -171,10 +186,14 @@ class ParquetContent implements Content {
     const type = this.#types[index]
     if (type === undefined) return false
     if (schema === null) return holds(type, value)
-    return declaredType(schema, this.#shared.isPortable) === this.#declared[index]
+    return declaredType(schema, this.#isPortable) === this.#declared[index]
   }
 
-  #widened(parts: readonly Data[], mayRefuse: boolean): ColumnType[] | undefined {
+  #widened(
+    own: readonly ColumnType[],
+    areDeclared: readonly boolean[],
+    mayRefuse: boolean,
+  ): ColumnType[] | undefined {
     let hasConflict = false
     const conflict = (next: ColumnType) => {
       // A file's first record may override the types that it inherits from earlier files.
@@ -182,12 +201,9 @@ class ParquetContent implements Content {
       hasConflict = true
       return MIXED
     }
-    const types = parts.map(({ schema, value }, index) => {
-      const old = this.#types[index] ?? NULL
-      return schema === null
-        ? mergeTypes(old, inferredType(value), () => MIXED)
-        : mergeTypes(old, declaredType(schema, this.#shared.isPortable), conflict)
-    })
+    const types = own.map((type, at) =>
+      mergeTypes(this.#types[at] ?? NULL, type, areDeclared[at] ? conflict : () => MIXED),
+    )
     return hasConflict && mayRefuse ? undefined : types
   }
 }

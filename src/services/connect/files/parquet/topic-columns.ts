@@ -1,10 +1,13 @@
 import { isObject, type Json } from '../../../../base/json/json.ts'
 import { keepNewest } from '../../../../base/keep-newest.ts'
+import type { Config } from '../../plugins/definition.ts'
 import { unknownVersion } from '../plan.ts'
+import { PORTABLE_KEY, TYPE_CHANGE_KEY } from '../settings.ts'
 import type { SharedState } from '../shared-state.ts'
 import { type ColumnType, MIXED, mergeTypes, NULL, structOf } from './column-type.ts'
 import { evolveColumns } from './evolution.ts'
 import { storedType } from './stored-type.ts'
+import { conflictOf, fieldAt, TypeChangeError, typeChangeOf } from './type-change.ts'
 
 /** The types of the value and of the added columns. One that no file has is undefined. */
 type Types = readonly (ColumnType | undefined)[]
@@ -15,7 +18,6 @@ const VALUE = ''
 const EMPTY = 'is null in place of [] or {} until it has held a value, which gives it a type'
 const NEW = 'is not in earlier files, so readers must merge the columns of all files'
 
-export const fieldAt = (path: readonly string[]) => (path.length === 0 ? 'value' : path.join('.'))
 const pathOf = (name: string) => (name === VALUE ? [] : [name])
 
 /**
@@ -27,13 +29,44 @@ const pathOf = (name: string) => (name === VALUE ? [] : [name])
 export class TopicColumns {
   readonly #state: SharedState
   readonly #names: readonly string[]
-  readonly #isPortable: boolean
+  readonly #config: Config
   readonly #types = new Map<string, Types>()
+  /** The types that also hold the records of all open files, so that those files agree. */
+  readonly #admitted = new Map<string, Types>()
 
-  constructor(state: SharedState, addedNames: readonly string[], isPortable: boolean) {
+  constructor(state: SharedState, addedNames: readonly string[], config: Config) {
     this.#state = state
     this.#names = [VALUE, ...addedNames]
-    this.#isPortable = isPortable
+    this.#config = config
+  }
+
+  /** Unless the config says, a new folder has portable types, and any other stays as it is. */
+  isPortable(topic: string): boolean {
+    const given = this.#config[PORTABLE_KEY]
+    if (given !== undefined) return given === 'true'
+    const stored = this.#state.read(topic)
+    return stored === undefined || stored['portable'] === true
+  }
+
+  /**
+   * Returns a function that notes the types of a record's parts, which come from a schema where
+   * `areDeclared` says so. Throws `TypeChangeError` if a column would get a second type.
+   */
+  admit(topic: string, own: readonly ColumnType[], areDeclared: readonly boolean[]): () => void {
+    const stored = this.of(topic)
+    const types = (this.#admitted.get(topic) ?? stored).map((old, at) => {
+      const type = own[at]
+      if (type === undefined || !this.#isGuarded(at, areDeclared)) return old
+      const path = pathOf(this.#names[at] ?? VALUE)
+      const next = mergeTypes(old ?? NULL, type, () => MIXED)
+      // Text keeps any JSON as it was sent, but not the times and bytes of a schema.
+      const change =
+        (areDeclared[at] ? conflictOf(old ?? NULL, type, path) : undefined) ??
+        (stored[at] && typeChangeOf(stored[at], next, path))
+      if (change) throw new TypeChangeError(change, at === 0 && !areDeclared[at])
+      return next
+    })
+    return () => void this.#admitted.set(topic, types)
   }
 
   of(topic: string): Types {
@@ -55,12 +88,16 @@ export class TopicColumns {
    */
   settle(topic: string, own: readonly ColumnType[], areDeclared: readonly boolean[]): Types {
     const before = this.of(topic)
+    const portable = this.isPortable(topic)
+    const admitted = this.#admitted.get(topic)
     const onEmpty = (path: readonly string[]) => this.#state.note(topic, fieldAt(path), EMPTY)
     const types = this.#names.map((name, at) => {
       const old = before[at]
       const conflict = (next: ColumnType) => (areDeclared[at] ? next : MIXED)
-      const both = mergeTypes(old ?? NULL, own[at] ?? NULL, conflict)
-      const prefersDoubles = this.#isPortable && name === VALUE
+      const wide = this.#isGuarded(at, areDeclared) ? admitted?.[at] : undefined
+      const known = mergeTypes(old ?? NULL, wide ?? NULL, conflict)
+      const both = mergeTypes(known, own[at] ?? NULL, conflict)
+      const prefersDoubles = portable && name === VALUE
       const next = storedType(old, both, pathOf(name), { prefersDoubles, onEmpty })
       if (next === undefined || next === old) return next
       if (old === undefined && before[0] !== undefined) this.#state.noteOnce(topic, name, NEW)
@@ -72,12 +109,22 @@ export class TopicColumns {
         const type = types[at]
         return type ? [fieldJson([name, type])] : []
       })
-      this.#state.set(topic, { columns })
+      this.#state.set(topic, { columns, portable })
     }
-    if (!this.#isPortable) return types
+    // Admitted types may have empty lists and nulls, which no file has a column for.
+    const withEmpty = types.map((type, at) =>
+      mergeTypes(type ?? NULL, admitted?.[at] ?? NULL, () => MIXED),
+    )
+    if (admitted !== undefined) this.#admitted.set(topic, withEmpty)
+    if (!portable) return types
     return this.#names.map((name, at) =>
       storedType(undefined, types[at] ?? NULL, pathOf(name), { onEmpty }),
     )
+  }
+
+  #isGuarded(at: number, areDeclared: readonly boolean[]): boolean {
+    const mode = this.#config[TYPE_CHANGE_KEY]
+    return mode !== 'allow' && (mode !== 'rescue' || at > 0 || areDeclared[at] === true)
   }
 
   #evolved(topic: string, name: string, old: ColumnType | undefined, next: ColumnType): ColumnType {

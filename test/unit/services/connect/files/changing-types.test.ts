@@ -1,4 +1,4 @@
-/** DuckDB reads the Parquet files of a topic together, with the statement of the guide. */
+/** DuckDB reads the Parquet files of a topic whose types may change, with the statement of the guide. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { parseSchemaless } from '../../../../../src/services/connect/data/json-s
 import type { Data } from '../../../../../src/services/connect/data/schema.ts'
 import { optional, struct } from '../all-types.ts'
 import { comparable } from './read-back.ts'
-import { connectorInMemory, recordAt, writeAll } from './sink-in-test.ts'
+import { CHANGING, connectorInMemory, recordAt, writeAll } from './sink-in-test.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'lake-'))
 const duckDb = await DuckDBInstance.create(':memory:', {
@@ -26,7 +26,11 @@ afterAll(() => {
 /** Each run is a new task. Its records take turns among two partitions, with a file for each. */
 async function lakeOf(runs: readonly (readonly (Data | string)[])[]) {
   const folder = mkdtempSync(join(root, 'topic-'))
-  const config = { 'store.url': pathToFileURL(folder).href, 'ottla.offset.field': '_offset' }
+  const config = {
+    'store.url': pathToFileURL(folder).href,
+    'ottla.offset.field': '_offset',
+    ...CHANGING,
+  }
   const connector = connectorInMemory()
   let offset = 0
   // The last run shows what is left of the warnings after a restart.

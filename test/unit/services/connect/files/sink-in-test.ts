@@ -15,6 +15,8 @@ import { settingsOf } from '../open-plugins.ts'
 export const JSON_LINES = { 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat' }
 export const AVRO = { 'format.class': 'io.confluent.connect.s3.format.avro.AvroFormat' }
 export const RAW = { 'format.class': 'io.confluent.connect.s3.format.bytearray.ByteArrayFormat' }
+export const OWN_TYPES = { 'ottla.parquet.portable.types': 'false' }
+export const CHANGING = { ...OWN_TYPES, 'ottla.parquet.on.type.change': 'allow' }
 export const WITH_TOMBSTONES = {
   'store.kafka.keys': 'true',
   'keys.format.class': JSON_LINES['format.class'],

@@ -19,8 +19,10 @@ import { problemsOf } from '../open-plugins.ts'
 import {
   AVRO,
   byField,
+  CHANGING,
   connectorInMemory,
   JSON_LINES,
+  OWN_TYPES,
   placeOf,
   RAW,
   recordAt,
@@ -81,7 +83,7 @@ describe('files', () => {
       await sink.put({ records: [], positions: [] })
       expect(keys()).toHaveLength(count)
     }
-    expect(await rows()).toEqual([[{ value: 1n }, { value: 2n }], [{ value: 3n }]])
+    expect(await rows()).toEqual([[{ value: 1 }, { value: 2 }], [{ value: 3 }]])
   })
 
   it('wait for flush.size without a schedule, which the log says', async () => {
@@ -155,7 +157,7 @@ describe('files', () => {
       message: expect.stringMatching(/orders\+0\+0000000000.*another topics\.dir/),
     })
     expect(state.read(placeOf(0))).toBeUndefined()
-    expect(await rows()).toEqual([[{ value: 1n }, { value: 2n }]])
+    expect(await rows()).toEqual([[{ value: 1 }, { value: 2 }]])
     const fenced = { ...state, write: () => Promise.reject(new FencedError('replaced')) }
     await expect(write(['1'], {}, { state: fenced })).rejects.toThrow(FencedError)
   })
@@ -179,9 +181,9 @@ describe('columns', () => {
     ])
     expect(await rows()).toEqual([
       [
-        { a: null, n: 1, id: 1n, ID_1: 2n, o: expect.anything(), new: null },
+        { a: null, n: 1, id: 1n, ID_1: 2, o: expect.anything(), new: null },
         {
-          a: [1n, null],
+          a: [1, null],
           n: 1.5,
           id: 2n ** 53n + 1n,
           ID_1: null,
@@ -192,11 +194,11 @@ describe('columns', () => {
     ])
   })
 
-  it('begin a new file when a schema changes their type, but not for each record', async () => {
+  it('begin a new file if a schema may change their type, but not for each record', async () => {
     const text = { schema: struct({ v: optional('string') }), value: ['a'] }
     const number = { schema: struct({ v: optional('int64') }), value: [1] }
     const values = Array.from({ length: 9 }, (_, n) => (n % 2 ? text : number))
-    await write(values, { 'flush.size': '4' })
+    await write(values, { 'flush.size': '4', ...CHANGING })
     const mixed = [{ v: 'a' }, { v: '1' }, { v: 'a' }, { v: '1' }]
     expect(await rows()).toEqual([[{ v: 1n }], mixed, mixed])
   })
@@ -229,7 +231,10 @@ describe('columns', () => {
       [-2_147_472_691, -9_223_372_036_832_400_000n, -max - 1n],
       [-1, -1, -1],
     ]
-    await write(values.map((value) => ({ schema, value })))
+    await write(
+      values.map((value) => ({ schema, value })),
+      OWN_TYPES,
+    )
     const raw = (value: unknown) => value
     const parsers = {
       dateFromDays: raw,
@@ -297,7 +302,7 @@ describe('bad input', () => {
     [{ 's3.object.tagging.key.value.pairs': 'a' }, 's3.object.tagging.key.value.pairs'],
     [{ 'ottla.key.field': 'k', 'ottla.offset.field': 'K' }, 'ottla.key.field'],
     [
-      { 'ottla.key.field': '_rescued_data', 'ottla.parquet.portable.types': 'true' },
+      { 'ottla.key.field': '_rescued_data', 'ottla.parquet.on.type.change': 'rescue' },
       'ottla.key.field',
     ],
     [

@@ -12,9 +12,17 @@ import { decimalSchema } from '../../../../../src/services/connect/data/logical-
 import type { Data, Schema, Value } from '../../../../../src/services/connect/data/schema.ts'
 import { optional, struct } from '../all-types.ts'
 import { comparable, withRescued } from './read-back.ts'
-import { connectorInMemory, placeOf, recordAt, sinkOf, writeAll } from './sink-in-test.ts'
+import {
+  CHANGING,
+  connectorInMemory,
+  OWN_TYPES,
+  placeOf,
+  recordAt,
+  sinkOf,
+  writeAll,
+} from './sink-in-test.ts'
 
-const PORTABLE = { 'ottla.parquet.portable.types': 'true' }
+const RESCUING = { 'ottla.parquet.on.type.change': 'rescue' }
 const root = mkdtempSync(join(tmpdir(), 'lake-'))
 afterAll(() => rmSync(root, { recursive: true }))
 
@@ -84,7 +92,7 @@ describe('a column without a value', () => {
     ['{}', '{"a":1}', 'v.a: INT64', ['v']],
     ['{"a":[]}', '{"a":1}', 'v.a: INT64', ['v.a', 'v']],
   ])('is left out while it has %s, and then gets the type of %s', async (one, two, leaf, told) => {
-    const lake = await lakeOf({}, ...[one, two, 'null'].map((v) => `{"id":1,"v":${v}}`))
+    const lake = await lakeOf(OWN_TYPES, ...[one, two, 'null'].map((v) => `{"id":1,"v":${v}}`))
     expect(lake.columns).toEqual([['id: INT64'], ['id: INT64', leaf], ['id: INT64', leaf]])
     expect(lake.warnings).toEqual([
       ...told.map((field) => about(field, 'null in place of')),
@@ -99,7 +107,7 @@ describe('a column without a value', () => {
 
   it('is left out if it is an added one, and a file never has no column', async () => {
     const lake = await lakeOf({ 'ottla.key.field': '_key' }, '{"value":null}', '{"value":1}')
-    expect(await lake.rows()).toEqual([{ _empty: '{"value":null}' }, { value: 1n }])
+    expect(await lake.rows()).toEqual([{ _empty: '{"value":null}' }, { value: 1 }])
     expect(lake.warnings).toEqual([about('value', 'not in earlier files')])
   })
 
@@ -112,8 +120,12 @@ describe('a column without a value', () => {
   })
 
   it.each([
-    [{}, ['v: NULL', 'e: NULL', 'l.list.element: NULL', 'id: INT64'], []],
-    [PORTABLE, ['id: INT64'], [about('l', 'null in place of')]],
+    [CHANGING, ['v: NULL', 'e: NULL', 'l.list.element: NULL', 'id: INT64'], []],
+    [
+      { ...CHANGING, 'ottla.parquet.portable.types': 'true' },
+      ['id: INT64'],
+      [about('l', 'null in place of')],
+    ],
   ])('that release 0.5.0 has stored is, with %j, in %j', async (config, columns, told) => {
     const lake = new Lake(config)
     const fields = [
@@ -136,9 +148,67 @@ describe('a column without a value', () => {
   })
 })
 
-describe('a change of a stored type', () => {
+describe('by default', () => {
+  const int32 = fieldOf(optional('int32'), 1)
+
+  it('a new folder takes fractions after whole numbers, also after a restart', async () => {
+    const lake = await lakeOf({}, '{"v":20}', '{"v":22}', '{"v":0.25}', '{"v":19.49,"n":1}')
+    expect(new Set(lake.columns.flat())).toEqual(new Set(['v: DOUBLE', 'n: DOUBLE']))
+    expect((await lake.rows()).map(({ v }) => v)).toEqual([20, 22, 0.25, 19.49])
+  })
+
+  it('a folder of release 0.8.0 keeps its types, and gets no second one', async () => {
+    const lake = new Lake()
+    const fields = [['v', { kind: 'integer', bits: 53 }]]
+    const state = { version: 1, columns: [['', { kind: 'struct', fields, renamed: [] }]] }
+    await lake.connector.state.write([[{ topic: 'topics/orders', partition: -1 }, state]])
+    await lake.write('{"v":20,"n":1}')
+    await lake.write('{"v":22,"m":1}')
+    await expect(lake.write('{"v":0.25}')).rejects.toThrow(/"v" does not fit the type int64/)
+    expect(lake.columns.at(-1)).toEqual(['v: INT64', 'n: INT64', 'm: INT64'])
+  })
+
   it.each([
-    ['int64 to float64.*portable.types=true', '{"v":10}', '{"v":10.5}'],
+    ['{"v":10}', '{"v":"1,000"}'],
+    ['{"v":10}', '{"v":9007199254740993}'],
+    ['{"v":[10]}', '{"v":[true]}'],
+    ['{"v":{"a":1}}', '{"v":1}'],
+    [int32, fieldOf(optional('int64'))],
+    [int32, fieldOf(optional('string'))],
+    [fieldOf(optional('string')), int32],
+    [fieldOf(decimalSchema(2, 5)), fieldOf(decimalSchema(3, 7))],
+  ])('a record that would change a type is bad: %j, %j', async (first, second) => {
+    const lake = await lakeOf({}, first)
+    await expect(lake.write(second)).rejects.toThrow(/"v" does not fit.*topics.dir.*type.change/)
+    expect(lake.columns).toHaveLength(1)
+  })
+
+  it('the open files of all partitions get the same types', async () => {
+    const lake = new Lake({ 'flush.size': '2' })
+    const sink = await sinkOf(lake.config, lake.connector)
+    await sink.open([placeOf(0), placeOf(1)], [])
+    const first = [recordAt(0, '{"v":true}', 1), recordAt(0, '{"v":1}'), recordAt(1, '{"v":2}')]
+    await sink.put({ records: first, positions: [] })
+    await sink.put({ records: [recordAt(1, '{"v":3}', 1)], positions: [] })
+    expect(lake.columns).toEqual([['v: STRING'], ['v: STRING']])
+    expect((await lake.rows()).map(({ v }) => v)).toEqual(['1', '2', 'true', '3'])
+  })
+
+  it('another topics.dir goes on at the refused record', async () => {
+    const lake = new Lake({ 'flush.size': '2' })
+    const text = fieldOf(optional('string'), 'a')
+    const records = [int32, int32, int32, text, text].map((value, at) => recordAt(at, value))
+    await expect(writeAll(lake.config, records, lake.connector)).rejects.toThrow('does not fit')
+    const sink = await sinkOf({ ...lake.config, 'topics.dir': 'wider' }, lake.connector)
+    const [position] = await sink.open([placeOf(0)], [])
+    await sink.put({ records: records.slice(position?.offset), positions: [] })
+    expect((await lake.rows()).map(({ v }) => v)).toEqual([1, 1, 1, 'a', 'a'])
+  })
+})
+
+describe('an allowed change of a stored type', () => {
+  it.each([
+    ['int64 to float64', '{"v":10}', '{"v":10.5}'],
     ['int64 to float64', '{"v":[10]}', '{"v":[10.5]}'],
     ['int64 to decimal', '{"v":1}', '{"v":18446744073709551616}'],
     ['Earlier files have it as boolean', '{"v":true}', '{"v":"a"}'],
@@ -147,20 +217,25 @@ describe('a change of a stored type', () => {
     ['5, 2. to decimal.7, 2', fieldOf(decimalSchema(2, 5)), fieldOf(decimalSchema(2, 7))],
     ['milliseconds to .* micro', fieldOf(timeOf('Timestamp')), fieldOf(timeOf('MicroTimestamp'))],
   ])('is told: %s', async (text, ...values) => {
-    expect((await lakeOf({}, ...values)).warnings).toEqual([about('v', text)])
+    expect((await lakeOf(CHANGING, ...values)).warnings).toEqual([about('v', text)])
   })
 
   it.each([
     ['{"v":1}', '{"v":9007199254740993}'],
     ['{"v":10.5}', '{"v":10}'],
   ])('does not happen from %s to %s', async (...values) => {
-    const { columns, warnings } = await lakeOf({}, ...values)
+    const { columns, warnings } = await lakeOf(CHANGING, ...values)
     expect([columns[1], warnings]).toEqual([columns[0], []])
   })
 
   it('is told however many fields have been empty or new', async () => {
     const fields = (value: string) => Array.from({ length: 300 }, (_, n) => `"f${n}":${value}`)
-    const lake = await lakeOf({}, `{"v":1,${fields('[]')}}`, `{${fields('[1]')}}`, '{"v":1.5}')
+    const lake = await lakeOf(
+      CHANGING,
+      `{"v":1,${fields('[]')}}`,
+      `{${fields('[1]')}}`,
+      '{"v":1.5}',
+    )
     expect(lake.warnings.slice(-3)).toEqual([
       expect.stringMatching(/^another field is null in place/),
       expect.stringContaining('not in earlier files'),
@@ -171,7 +246,7 @@ describe('a change of a stored type', () => {
 
 describe('with portable types', () => {
   it('whole numbers are doubles, unless the first file has one that a double lacks', async () => {
-    const lake = await new Lake({ ...PORTABLE, 'ottla.offset.field': 'at' }).write(
+    const lake = await new Lake({ 'ottla.offset.field': 'at' }).write(
       '{"price":10,"id":1}',
       '{"price":9007199254740991,"id":9007199254740993}',
     )
@@ -185,7 +260,7 @@ describe('with portable types', () => {
   })
 
   it('a later large id is rescued with all its digits, and its field is named', async () => {
-    const lake = await lakeOf(PORTABLE, '{"o":{"id":1}}', '{"o":{"id":9007199254740993,"n":2}}')
+    const lake = await lakeOf(RESCUING, '{"o":{"id":1}}', '{"o":{"id":9007199254740993,"n":2}}')
     expect((await lake.rows())[1]).toEqual({
       o: { id: null, n: 2 },
       _rescued_data: '{"o":{"id":9007199254740993}}',
@@ -194,7 +269,7 @@ describe('with portable types', () => {
   })
 
   it('a file that was open follows the type that another partition has stored', async () => {
-    const lake = new Lake({ ...PORTABLE, 'flush.size': '2' })
+    const lake = new Lake({ ...RESCUING, 'flush.size': '2' })
     const sink = await sinkOf(lake.config, lake.connector)
     await sink.open([placeOf(0), placeOf(1)], [])
     const records = [
@@ -212,7 +287,7 @@ describe('with portable types', () => {
   it('an object at its limit of fields stays a struct', { tags: 'system' }, async () => {
     const names = (from: number, length: number) =>
       `{${Array.from({ length }, (_, n) => `"f${from + n}":1`)}}`
-    const lake = await lakeOf(PORTABLE, `{"by":${names(0, 1_999)}}`)
+    const lake = await lakeOf(RESCUING, `{"by":${names(0, 1_999)}}`)
     await lake.write(`{"by":${names(1_998, 2)}}`, `{"by":${names(1_999, 2)}}`)
     expect((await lake.rows()).slice(1)).toMatchObject([
       { by: { f1998: 1, f1999: 1 }, _rescued_data: null },
@@ -229,12 +304,12 @@ describe('with portable types', () => {
     ['Timestamp', -1, -1_000n],
     ['Timestamp', 9_223_372_036_825_200_000n, 2n ** 63n - 1n],
   ])('the %s %s is %s', async (name, value, v) => {
-    const lake = await lakeOf(PORTABLE, fieldOf(timeOf(name), value))
+    const lake = await lakeOf({}, fieldOf(timeOf(name), value))
     expect([await lake.rows(), lake.warnings]).toEqual([[{ v }], []])
   })
 
   it.each(['Timestamp', 'NanoTime'])('a %s beyond its form is a bad record', async (name) => {
-    await expect(lakeOf(PORTABLE, fieldOf(timeOf(name), 2n ** 62n))).rejects.toThrow('field "v"')
+    await expect(lakeOf({}, fieldOf(timeOf(name), 2n ** 62n))).rejects.toThrow('field "v"')
   })
 
   /** Drops all that has no value, since a file may have null in its place. */
@@ -245,40 +320,49 @@ describe('with portable types', () => {
     return isList(json) ? entries.map(([, each]) => each) : Object.fromEntries(entries)
   }
 
-  it('random JSON changes no stored type, and loses no value', async () => {
-    const { json } = fc.letrec<{ json: string }>((tie) => ({
-      json: fc.oneof(
-        { maxDepth: 3 },
-        fc.constantFrom('null', 'true', '1', '2.5', '9007199254740993', '1e400'),
-        fc.array(tie('json'), { maxLength: 2 }).map((items) => `[${items}]`),
-        fc.tuple(fc.constantFrom('x', 'y'), tie('json')).map(([name, v]) => `{"${name}":${v}}`),
-      ),
-    }))
-    const row = fc.tuple(json, json).map(([a, b]) => `{"id":0,"a":${a},"b":${b}}`)
-    const files = fc.array(fc.array(row, { minLength: 1, maxLength: 2 }), { maxLength: 4 })
-    const numberText = (_: string, value: unknown) =>
-      typeof value === 'bigint' || typeof value === 'number' ? `#${value}#` : value
-    /** The input has no strings, so each one in a column is the JSON of a value. */
-    const parsed = (json: ExactJson): ExactJson => {
-      if (typeof json === 'string') return parseSchemaless(json.replace(/^#|#$/g, ''))
-      if (isList(json)) return json.map(parsed)
-      if (!isExactObject(json)) return json
-      return Object.fromEntries(Object.entries(json).map(([name, each]) => [name, parsed(each)]))
-    }
-    const property = fc.property(files, async (all) => {
-      const lake = new Lake(PORTABLE)
-      for (const rows of all) await lake.write(...rows)
-      expect(lake.columns.flat().filter((leaf) => leaf.endsWith('NULL'))).toEqual([])
-      expect(lake.columns.at(-1) ?? []).toEqual(expect.arrayContaining(lake.columns.flat()))
-      const found = (await lake.rows()).map(({ _rescued_data: rescued, ...kept }) =>
-        withRescued(
-          parsed(parseSchemaless(JSON.stringify(kept, numberText))),
-          parseSchemaless(String(rescued ?? null)),
+  it.each([{}, RESCUING])(
+    'random JSON with %j changes no stored type, and loses no value',
+    async (config) => {
+      const { json } = fc.letrec<{ json: string }>((tie) => ({
+        json: fc.oneof(
+          { maxDepth: 3 },
+          fc.constantFrom('null', 'true', '1', '2.5', '9007199254740993', '1e400'),
+          fc.array(tie('json'), { maxLength: 2 }).map((items) => `[${items}]`),
+          fc.tuple(fc.constantFrom('x', 'y'), tie('json')).map(([name, v]) => `{"${name}":${v}}`),
         ),
-      )
-      const sent = all.flat().map((text) => parseSchemaless(text))
-      expect(found.map(valuesIn).map(comparable)).toEqual(sent.map(valuesIn).map(comparable))
-    })
-    await fc.assert(property, { numRuns: Number(process.env['OTTLA_TEST_RUNS'] ?? 30) })
-  })
+      }))
+      const row = fc.tuple(json, json).map(([a, b]) => `{"id":0,"a":${a},"b":${b}}`)
+      const files = fc.array(fc.array(row, { minLength: 1, maxLength: 2 }), { maxLength: 4 })
+      const numberText = (_: string, value: unknown) =>
+        typeof value === 'bigint' || typeof value === 'number' ? `#${value}#` : value
+      /** The input has no strings, so each one in a column is the JSON of a value. */
+      const parsed = (json: ExactJson): ExactJson => {
+        if (typeof json === 'string') return parseSchemaless(json.replace(/^#|#$/g, ''))
+        if (isList(json)) return json.map(parsed)
+        if (!isExactObject(json)) return json
+        return Object.fromEntries(Object.entries(json).map(([name, each]) => [name, parsed(each)]))
+      }
+      const property = fc.property(files, async (all) => {
+        const lake = new Lake(config)
+        const written: string[] = []
+        for (const rows of all) {
+          const failure = await lake.write(...rows).then(() => undefined, String)
+          expect(failure ?? 'none').toMatch(config === RESCUING ? /^none$/ : /^none$|does not fit/)
+          const count = failure ? (await lake.rows()).length - written.length : rows.length
+          written.push(...rows.slice(0, count))
+        }
+        expect(lake.columns.flat().filter((leaf) => leaf.endsWith('NULL'))).toEqual([])
+        expect(lake.columns.at(-1) ?? []).toEqual(expect.arrayContaining(lake.columns.flat()))
+        const found = (await lake.rows()).map(({ _rescued_data: rescued, ...kept }) =>
+          withRescued(
+            parsed(parseSchemaless(JSON.stringify(kept, numberText))),
+            parseSchemaless(String(rescued ?? null)),
+          ),
+        )
+        const sent = written.map((text) => parseSchemaless(text))
+        expect(found.map(valuesIn).map(comparable)).toEqual(sent.map(valuesIn).map(comparable))
+      })
+      await fc.assert(property, { numRuns: Number(process.env['OTTLA_TEST_RUNS'] ?? 30) })
+    },
+  )
 })
