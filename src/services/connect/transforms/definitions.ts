@@ -29,6 +29,7 @@ const extractNewRecordState: PluginDefinition = {
       values: ['drop', 'rewrite', 'none'],
     }),
     key('drop.tombstones', null, 'The older key for tombstones.', FLAG),
+    key('ottla.drop.truncates', 'false', 'Whether a TRUNCATE is dropped, or a bad record.', FLAG),
     key('add.fields', null, 'Fields of the envelope to add, such as op,source.lsn:lsn.', LIST),
     key('add.fields.prefix', '__', 'Stands before the names of added fields.'),
     key('add.headers', null, 'Fields of the envelope to add as headers.', LIST),

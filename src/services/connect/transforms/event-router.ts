@@ -60,7 +60,7 @@ export function eventRouter(config: Config, warn: Warn, logger: Logger): Transfo
       if (data === undefined) continue
       if (place === 'header') headers.push({ key: name, data })
       else if (place === 'envelope') members.push([name, data])
-      else partition = partitionIn(data, column, warn)
+      else partition = partitionIn(data, column)
     }
     if (partition !== undefined && record.origin)
       warn('a sink ignores the column for the partition')
@@ -68,8 +68,10 @@ export function eventRouter(config: Config, warn: Warn, logger: Logger): Transfo
       const data = column(key)
       if (data.value === null) return undefined
       const number = convert(data)
-      if (number === undefined) warn(`${key} cannot use a value of the column ${config[key]}`)
-      return number
+      if (number !== undefined) return number
+      throw new DataError(
+        `${key} cannot use the value of the column ${config[key]}: take that key out`,
+      )
     }
     const version = read('table.field.event.schema.version', (data) => naturalIn(data, MAX_INT32))
     const value = hasEnvelope ? wrap(row, members, routedBy, version) : payload
@@ -101,12 +103,13 @@ function expanding(config: Config, warn: Warn): (payload: Data) => Data {
   }
 }
 
-function partitionIn(data: Data, column: string, warn: Warn): number | undefined {
+function partitionIn(data: Data, column: string): number | undefined {
   if (data.value === null) return undefined
   const partition = naturalIn(data, MAX_INT32)
   if (partition !== undefined) return partition
-  warn(`a value of the column ${JSON.stringify(column)} is no partition, and has no effect`)
-  return undefined
+  throw new DataError(
+    `the value of the column ${JSON.stringify(column)} is no partition: take it out of ${PLACEMENT_KEY}`,
+  )
 }
 
 /** Reads a whole number that is not negative from a number, a decimal or text. */

@@ -36,12 +36,15 @@ const MODES: Readonly<Record<string, Handling>> = {
 const OF_TRANSACTION = ['id', 'total_order', 'data_collection_order']
 const OF_ENVELOPE = ['op', 'ts_ms']
 const DELETED = '__deleted'
+const TRUNCATED =
+  'a TRUNCATE has no row, so copies would keep the rows of its table. To drop such events, give the transform ottla.drop.truncates=true'
 const TEXT: Schema = { type: 'string', isOptional: true }
 
 export function extractNewRecordState(config: Config, warn: Warn): Transform {
   const { deletes, keepsTombstones } = handlingOf(config)
   const addedHeaders = referencesOf(config, 'add.headers')
-  const extend = extending(config, deletes === 'rewrite', warn)
+  const extend = extending(config, deletes === 'rewrite')
+  const refusesTruncates = deletes !== 'drop' && config['ottla.drop.truncates'] !== 'true'
   const routeBy = config['route.by.field']
   return (record) => {
     const envelope = record.value
@@ -58,15 +61,14 @@ export function extractNewRecordState(config: Config, warn: Warn): Transform {
     const after = memberOf(envelope, 'after') ?? NO_DATA
     const isDelete = after.value === null
     const row = isDelete ? (memberOf(envelope, 'before') ?? NO_DATA) : after
-    // TRUNCATE has no row.
+    if (refusesTruncates && operationOf(envelope) === 't') throw new DataError(TRUNCATED)
     if (row.value === null || (isDelete && deletes === 'drop')) return undefined
     const emptied = deletes === 'null' ? after : NO_DATA
     const routed = routeBy && javaText(columnOf(row, routeBy, 'route.by.field'))
     if (routeBy && !routed) warn('a row whose column of route.by.field is empty keeps its topic')
-    const headers = addedHeaders.flatMap((reference): Header[] => {
-      const data = referred(envelope, reference, warn)
-      return data === undefined ? [] : [{ key: reference.name, data }]
-    })
+    const headers = addedHeaders.map(
+      (each): Header => ({ key: each.name, data: referred(envelope, each) }),
+    )
     return {
       ...record,
       topic: routed || record.topic,
@@ -98,20 +100,18 @@ function referencesOf(config: Config, key: string): Reference[] {
   })
 }
 
-function referred(
-  envelope: Data,
-  { struct, field, name }: Reference,
-  warn: Warn,
-): Data | undefined {
+function referred(envelope: Data, { struct, field, name }: Reference): Data {
   const parent = struct === undefined ? undefined : memberOf(envelope, struct)
   const absent = parent?.value === null && parent.schema === null ? parent : undefined
   const data = (parent && memberOf(parent, field)) ?? absent ?? memberOf(envelope, field)
-  if (data === undefined) warn(`the event has no field ${JSON.stringify(field)} for ${name}`)
-  return data
+  if (data !== undefined) return data
+  throw new DataError(
+    `the event has no field ${JSON.stringify(field)} for ${name}: correct add.fields or add.headers`,
+  )
 }
 
 /** Returns a function that adds `__deleted` and the fields of `add.fields` to a row. */
-function extending(config: Config, marksDeletes: boolean, warn: Warn) {
+function extending(config: Config, marksDeletes: boolean) {
   const references = referencesOf(config, 'add.fields')
   const replacesNull = marksDeletes && config['replace.null.with.default'] !== 'false'
   /** The extended schemas, keyed by the envelope's, so that deletes and updates share one. */
@@ -122,15 +122,11 @@ function extending(config: Config, marksDeletes: boolean, warn: Warn) {
       const value = String(isDelete)
       added.push([DELETED, row.schema === null ? { schema: null, value } : { schema: TEXT, value }])
     }
-    for (const reference of references) {
-      const data = referred(envelope, reference, warn)
-      if (data !== undefined) added.push([reference.name, data])
-    }
+    for (const reference of references) added.push([reference.name, referred(envelope, reference)])
     if (row.schema === null) {
       if (added.length === 0 || !isExactObject(row.value)) return row
       for (const [name] of added) {
-        if (memberOf(row, name) !== undefined)
-          warn(`the added ${name} replaces a field of the row`, 'wrong-values')
+        if (memberOf(row, name) !== undefined) throw taken(name)
       }
       const members = added.map(([name, data]) => [name, data.schema ? null : data.value] as const)
       return { schema: null, value: { ...row.value, ...Object.fromEntries(members) } }
@@ -154,12 +150,14 @@ function withAdded(own: readonly Field[], added: readonly (readonly [string, Dat
   const fields = [...own]
   const names = new Set(own.map(({ name }) => name))
   for (const [name, { schema }] of added) {
-    if (names.has(name)) {
-      throw new DataError(`the row has a field ${JSON.stringify(name)} already: see add.fields`)
-    }
+    if (names.has(name)) throw taken(name)
     const bare = { ...(schema ?? TEXT), isOptional: true, defaultValue: undefined }
     fields.push({ name, schema: bare })
     names.add(name)
   }
   return fields
+}
+
+function taken(name: string): DataError {
+  return new DataError(`the row has a field ${JSON.stringify(name)} already: see add.fields`)
 }

@@ -28,14 +28,16 @@ export function pathOf(text: string, config: Config): string[] | undefined {
   return enclosed === undefined ? steps : undefined
 }
 
-/** A field missing from a schema is a `DataError`. One missing from JSON is null, and warns. */
-export function fieldReader(text: string, config: Config, warn: Warn): (data: Data) => Data {
+/** A missing field is a `DataError`, unless it is missing from JSON and `onAbsent` takes that. */
+export function fieldReader(text: string, config: Config, onAbsent?: Warn): (data: Data) => Data {
   const path = pathOf(text, config) ?? [text]
   const step = (outer: Data, name: string): Data => {
     const inner = memberOf(outer, name)
     if (inner !== undefined) return outer.value === null ? inner : orDefault(inner, config)
     if (outer.schema === null && (outer.value === null || isExactObject(outer.value))) {
-      if (outer.value !== null) warn(noField(text), 'missing-column')
+      if (outer.value === null) return NO_DATA
+      if (onAbsent === undefined) throw new DataError(noField(text))
+      onAbsent(noField(text), 'missing-column')
       return NO_DATA
     }
     if (outer.schema?.type !== 'struct') throw noStruct(outer)

@@ -99,8 +99,8 @@ export function pairIn(entry: string): [string, string] {
   return [first.trim(), second.trim()]
 }
 
-export function extractField(config: Config, part: Part, warn: Warn): Transform {
-  const read = fieldReader(config['field'] ?? '', config, warn)
+export function extractField(config: Config, part: Part): Transform {
+  const read = fieldReader(config['field'] ?? '', config)
   if (part === 'key' || config['field'] === 'after') return makeTransform(part, read)
   return (record) => ({ ...record, value: read(record.value), headers: withoutColumns(record) })
 }
@@ -110,9 +110,9 @@ export function hoistField({ field = '' }: Config, part: Part): Transform {
   return makeTransform(part, (data) => assemble(data, [[field, data]]))
 }
 
-export function valueToKey(config: Config, warn: Warn): Transform {
+export function valueToKey(config: Config): Transform {
   const names = [...new Set(listIn(config['fields']))]
-  const fields = names.map((name) => ({ name, read: fieldReader(name, config, warn) }))
+  const fields = names.map((name) => ({ name, read: fieldReader(name, config) }))
   const assemble = makeAssembler(noAnnotations)
   return makeTransform('key', (_, { value }) =>
     assemble(

@@ -21,7 +21,7 @@ const OF_JSON = {
 } as const satisfies Record<string, Schema>
 
 export function maskField(config: Config, part: Part, warn: Warn): Transform {
-  const maskFor = perSchema((schema) => maskOf(schema, config['replacement'], warn))
+  const maskFor = perSchema((schema) => maskOf(schema, config['replacement']))
   const mask: Change = (data) => {
     if (data.value === null) return data
     const schema = data.schema === null ? schemaOf(data.value) : data.schema
@@ -43,7 +43,7 @@ function schemaOf(json: ExactJson): Schema {
   return isList(json) ? OF_JSON.list : OF_JSON.object
 }
 
-function maskOf(schema: Schema, replacement: string | undefined, warn: Warn): Value {
+function maskOf(schema: Schema, replacement: string | undefined): Value {
   const { type, name = '' } = schema
   const logical = logicalTypeOf(schema)
   const unfit = () => new DataError(`the replacement of MaskField does not fit ${name || type}`)
@@ -62,7 +62,7 @@ function maskOf(schema: Schema, replacement: string | undefined, warn: Warn): Va
   try {
     const given = { schema: null, value: new JsonNumber(replacement) }
     const value = castValue(given, type)
-    if (!keepsDigits(given, { schema, value })) warn(`${type} changes digits of the replacement`)
+    if (!keepsDigits(given, { schema, value })) throw unfit()
     return value
   } catch (error) {
     throw error instanceof DataError ? unfit() : error

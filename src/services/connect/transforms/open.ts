@@ -54,7 +54,7 @@ const TRANSFORMS: Readonly<Record<string, Open>> = {
   // The Debezium releases that used this name dropped deletes by default.
   UnwrapFromEnvelope: (config, _, warn) =>
     extractNewRecordState({ 'delete.handling.mode': 'drop', ...config }, warn),
-  ValueToKey: (config, _, warn) => valueToKey(config, warn),
+  ValueToKey: valueToKey,
 }
 
 /** Creates a transform from its full class name and its unprefixed keys with defaults. */

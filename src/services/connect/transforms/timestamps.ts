@@ -69,8 +69,11 @@ function reader(config: Config, unit: bigint, warn: Warn) {
     }
     if (typeof value === 'string') {
       checkUnit()
-      if (parsed && /[1-9]/.test(parsed.rest))
-        warn('format leaves digits of the text unread', 'wrong-values')
+      if (parsed && /[1-9]/.test(parsed.rest)) {
+        throw new DataError(
+          `the format ${JSON.stringify(pattern)} leaves digits of the text unread, such as a fraction or an offset: add them to it`,
+        )
+      }
       const nanos = parsed ? parsed.nanos : isoNanos(value)
       if (nanos !== undefined) return nanos
       throw new DataError(`the text is no time in the format ${JSON.stringify(pattern)}`)

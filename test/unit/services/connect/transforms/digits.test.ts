@@ -155,25 +155,29 @@ it('EventRouter takes a partition and a topic from a column of any type', {
   )
 })
 
-it('EventRouter passes on an event whose column has no partition, and warns', () => {
-  const { logger, warnings } = statusLogger()
-  const placement = { 'table.fields.additional.placement': 'a:partition' }
-  const event = routed(placement, { schema: optional('string'), value: 'north' }, logger)
-  expect([event.topic, event.partition]).toEqual(['outbox.event.t', undefined])
-  expect(warnings).toEqual([expect.stringContaining('"a"')])
+it.each<[Config, Data]>([
+  [
+    { 'table.fields.additional.placement': 'a:partition' },
+    { schema: optional('string'), value: 'north' },
+  ],
+  [{ 'table.field.event.timestamp': 'a' }, { schema: optional('string'), value: 'yesterday' }],
+  [
+    { 'table.field.event.timestamp': 'a' },
+    { schema: optional('int64', { name: 'io.debezium.time.MicroTime' }), value: 5 },
+  ],
+])('EventRouter with %j refuses a value that it cannot use', (config, data) => {
+  expect(() => routed(config, data, statusLogger().logger)).toThrow(Object.keys(config)[0])
 })
 
-it.each<[Data, number, number]>([
-  ...typedFormsOf('86400000').map((data): [Data, number, number] => [data, 86_400_000, 0]),
-  [{ schema: optional('string'), value: '1970-01-02 00:00:00.5' }, 86_400_500, 0],
-  [{ schema: optional('string'), value: '1970-01-02 01:00:00+01' }, 86_400_000, 0],
-  [{ schema: optional('string'), value: '1970-01-02' }, 86_400_000, 0],
-  [{ schema: optional('string'), value: 'yesterday' }, 9, 1],
-  [{ schema: optional('int64', { name: 'io.debezium.time.MicroTime' }), value: 5 }, 9, 1],
-])('EventRouter takes a timestamp from a column, or warns: case %#', (data, timestampMs, count) => {
+it.each<[Data, number]>([
+  ...typedFormsOf('86400000').map((data): [Data, number] => [data, 86_400_000]),
+  [{ schema: optional('string'), value: '1970-01-02 00:00:00.5' }, 86_400_500],
+  [{ schema: optional('string'), value: '1970-01-02 01:00:00+01' }, 86_400_000],
+  [{ schema: optional('string'), value: '1970-01-02' }, 86_400_000],
+])('EventRouter takes a timestamp from a column: case %#', (data, timestampMs) => {
   const { logger, warnings } = statusLogger()
   const event = routed({ 'table.field.event.timestamp': 'a' }, data, logger)
-  expect([event.timestampMs, warnings.length]).toEqual([timestampMs, count])
+  expect([event.timestampMs, warnings]).toEqual([timestampMs, []])
 })
 
 it.each<Config>([

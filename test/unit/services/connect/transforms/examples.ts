@@ -111,7 +111,7 @@ export const EXAMPLES: readonly Example[] = [
   parse("yyyy-MM-dd'T'HH:mm:ssXXX", '1970-01-01T05:30:01+05:30', '1000'),
   parse('yyMMddHHmm', '9901010001', '915148860000'),
   parse('EEE, d MMM yyyy h:mm a z', 'Thu, 1 january 1970 12:01 AM GMT', '60000'),
-  parse('yyyy-MM-dd', '1970-01-02T10:00:00Z', '86400000'),
+  parse('yyyy-MM-dd', '1970-01-02T10:00:00Z', BAD, '86400000'),
   parse('ss.SSSSSS', '00.123456', '123', '123456'),
   parse('yyyy-MM-dd', '1970-02-30', BAD, '5184000000'),
   parse('HH:mm', '01:00 PM', BAD, '3600000'),

@@ -29,7 +29,10 @@ const EVENTS = ROWS.flatMap((row) => [
 ])
 const FLAT = EVENTS.slice(0, 4).map(({ value }) => memberOf(value, 'after')!)
 const RECORDS = [
-  ...[...EVENTS, CHANGES.tombstone].map((event) => ({ ...event, topic: 'db.shop-t' })),
+  ...[...EVENTS, CHANGES.tombstone, CHANGES.truncate].map((event) => ({
+    ...event,
+    topic: 'db.shop-t',
+  })),
   ...FLAT.map((row) => recordOf(row, { key: row, headers: [{ key: 'h', data: row }] })),
 ]
 
@@ -48,8 +51,9 @@ const SAMPLES: Config = {
 
 /** Settings that are obeyed without a change, as `SETTING OTHER`, because the result is so anyway. */
 const OBEYED = [
-  /^replace.null.with.default=false (delete|drop|add|route|exclude)/,
+  /^replace.null.with.default=false (delete|drop|add|route|exclude|ottla)/,
   /^(delete[.\w]+=(drop|none|tombstone)|drop.tombstones=true|field.syntax.version=V2) /,
+  /^ottla.drop.truncates=true (delete[.\w]+=drop|drop.tombstones)/,
   /^table.op.invalid.behavior=error /,
   /^table.fields.additional.error.on.missing=false table.fields.additional.placement/,
   /^route.tombstone.on.empty.payload=true table.field.event.payload=b/,
@@ -94,6 +98,8 @@ it.each(CLASSES.filter(([name]) => !name.endsWith('$Key')))(
     const required = keys.filter(({ defaultValue }) => defaultValue === undefined)
     const base = Object.fromEntries(required.map((key) => [key.name, valuesOf(key)[0]!]))
     if ('target.type' in base) Object.assign(base, { field: 'a', 'target.type': 'Timestamp' })
+    // This class drops deletes by default, and with them truncates.
+    if (type === 'UnwrapFromEnvelope') base['ottla.drop.truncates'] = 'true'
     const settings = keys.flatMap((key) => valuesOf(key).map((value) => [key.name, value] as const))
     const silent: string[] = []
     for (const [other, otherValue] of settings) {
@@ -148,12 +154,6 @@ it.each<[Config, ConnectRecord, string]>([
   [{ type: 'EventRouter' }, TEXT, 'no change event'],
   [{ type: 'ExtractNewRecordState', 'route.by.field': 'state' }, CHANGES.create, 'keeps its topic'],
   [{ type: 'InsertField$Value', 'partition.field': 'p' }, CHANGES.create, 'gets no value'],
-  [{ ...TO_UNIX, format: 'HH:mm:ss' }, TEXT, 'unread'],
-  [
-    { type: 'ExtractNewRecordState', 'add.fields': 'op:name', 'add.fields.prefix': '' },
-    withoutSchema(CHANGES.create),
-    'replaces a field',
-  ],
   [
     { type: 'EventRouter', 'table.field.event.payload': 'id', 'table.expand.json.payload': 'true' },
     EVENTS[0]!,
@@ -163,6 +163,21 @@ it.each<[Config, ConnectRecord, string]>([
   const { logger, warnings } = statusLogger()
   transformOf(type, own, logger)(record)
   expect(warnings).toEqual([expect.stringContaining(words)])
+})
+
+it.each<[Config, ConnectRecord, string]>([
+  [{ ...TO_UNIX, format: 'HH:mm:ss' }, TEXT, 'unread'],
+  [
+    { type: 'ExtractNewRecordState', 'add.fields': 'op:name', 'add.fields.prefix': '' },
+    withoutSchema(CHANGES.create),
+    'has a field "name" already',
+  ],
+  [{ type: 'ExtractNewRecordState' }, CHANGES.truncate, 'ottla.drop.truncates=true'],
+  [{ type: 'ExtractNewRecordState', 'add.fields': 'typo' }, CHANGES.create, 'no field "typo"'],
+  [{ type: 'ExtractField$Value', field: 'typo' }, withoutSchema(CHANGES.create), 'no field'],
+  [{ type: 'ValueToKey', fields: 'typo' }, withoutSchema(CHANGES.create), 'no field'],
+])('%j refuses a record of which it would lose a part', ({ type = '', ...own }, record, words) => {
+  expect(() => transformOf(type, own)(record)).toThrow(words)
 })
 
 const avro = (own: Config) => ({

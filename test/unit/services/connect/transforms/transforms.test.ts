@@ -46,7 +46,10 @@ describe.each([
     )
     expect(transform(row)).toBe(row)
     expect(transform(await prepare(CHANGES.create))?.value.schema).toBe(row.value.schema)
-    expect(transform(await prepare(CHANGES.truncate))).toBeUndefined()
+    const truncate = await prepare(CHANGES.truncate)
+    expect(() => transform(truncate)).toThrow('TRUNCATE')
+    for (const own of [{ 'ottla.drop.truncates': 'true' }, { 'delete.handling.mode': 'drop' }])
+      expect(transformOf('ExtractNewRecordState', own)(truncate)).toBeUndefined()
   })
 
   it('EventRouter routes inserts, and warns of updates', async () => {
