@@ -44,10 +44,13 @@ export class Bystanders {
     shop.cleanups.push(() => branch.close())
     await shop.createTable(TABLES)
     await branch.sql('create table t (id int primary key, n int); insert into t values (7, 70)')
-    await Promise.all([shop.startSource(OUTBOX), branch.startSource()])
+    await Promise.all([
+      shop.startSource({ ...OUTBOX, 'skipped.operations': 't' }),
+      branch.startSource(),
+    ])
     await shop.startSink({ topics: 'shop.public.visits', ...APPENDING }, 'appending')
     await shop.startSink(
-      { topics: 'shop.public.t,branch.public.t', 'delete.enabled': undefined },
+      { topics: 'shop.public.t,branch.public.t', 'delete.enabled': 'false' },
       'merging',
     )
     await becomes(async () => (await shop.valuesIn('shop.public.audit')).length, 100)

@@ -69,20 +69,16 @@ async function create(table: string, more = ''): Promise<void> {
 }
 
 const checks: Record<string, () => Promise<unknown>> = {
-  async 'a table without a key, and a skipped delete, get choices and no command'() {
+  async 'a table without a key gets choices and no command'() {
     match(await choicesOf(source, /public.audit have no key/), /lack the history/)
-    await shop.sql('delete from t where id = 1')
-    match(await choicesOf(connector('merging'), /deletes are skipped/), /of other sources/)
   },
 
-  async 'a failed sink is restarted, and keeps its other notice'() {
+  async 'a failed sink is restarted'() {
     const merging = connector('merging')
     await shop.sql('alter table t add constraint small check (n < 100)', shop.sink)
     await shop.sql('delete from t where id = 1; update t set n = 200')
-    await noticeOf(merging, /deletes are skipped/)
     await mend(merging, /small/, () => shop.sql('alter table t drop constraint small', shop.sink))
     await shop.copied('select n from t where id = 2')
-    await noticeOf(merging, /^Before the task.*deletes are skipped/)
   },
 
   async 'a renamed column gets a snapshot of its table, whose appending copy tells of that'() {

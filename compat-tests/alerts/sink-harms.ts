@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Config } from '../pipeline/site.ts'
-import { afterSql, type Harm, type Mending, REFILL, RESEND, SNAPSHOT } from './harm.ts'
+import { afterSql, type Harm, type Mending, RESEND, SNAPSHOT } from './harm.ts'
 import { becomes, plainTo, type Scene } from './scene.ts'
 
 export const LONG_DEFAULT = `alter table t add terms text default repeat('x', 2000);
@@ -41,21 +41,7 @@ export const SINK_HARMS: readonly Harm[] = [
   ],
   ['sink', 'held-up', 'its topic does not exist', awaitTopic],
   ['sink', 'missing-rows', 'it begins after retention', beginLate],
-  ['sink', 'stale-rows', 'it skips a tombstone', skipTombstone],
   ['sink', 'stale-rows', 'a tombstone without its event names no table', loseDelete],
-  [
-    'sink',
-    'stale-rows',
-    'it skips a truncate',
-    afterSql(
-      'truncate t; insert into t values (3, 30)',
-      {
-        source: { 'skipped.operations': 'none' },
-      },
-      'table t',
-      REFILL,
-    ),
-  ],
   [
     'sink',
     'wrong-values',
@@ -154,16 +140,6 @@ async function beginLate(scene: Scene): Promise<Mending> {
   await scene.shell(`ottla topic trim ${scene.topic} --before 1`)
   await scene.startSink()
   return { choice: SNAPSHOT, verify: () => scene.copied() }
-}
-
-async function skipTombstone(scene: Scene): Promise<Mending> {
-  await Promise.all([produce(scene, 1), produce(scene, 2)])
-  await produce(scene, 1, null)
-  await scene.startSink({ ...plainTo('t', scene.name), 'delete.enabled': undefined })
-  return {
-    choice: `ottla connector update $SINK delete.enabled=true; ${READ_AGAIN}`,
-    verify: () => holds(scene, 2),
-  }
 }
 
 /** The topic gets only the tombstone of a delete, as compaction leaves it. */

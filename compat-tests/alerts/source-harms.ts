@@ -6,7 +6,9 @@ const ONLY_T = { sql: 'create publication dbz_publication for table t' }
 const LISTS_U = { source: { 'table.include.list': 'public.[tu]' }, ...ONLY_T }
 const UNIQUE_N = { sql: 'alter table t alter n set not null, add unique (n)' }
 /** A connector of an earlier release has not opted in. */
-const KEEPS_STALE = { source: { 'ottla.snapshot.delete.stale.rows': undefined } }
+const KEEPS_STALE = {
+  source: { 'ottla.snapshot.delete.stale.rows': undefined, 'skipped.operations': 't' },
+}
 
 const CREATE_U = 'create table u (id int primary key); insert into u values (1)'
 const PUBLISH_U = `${CREATE_U}; alter publication dbz_publication add table u`

@@ -116,6 +116,7 @@ const REFUSALS: Record<string, Refusal> = {
 const checks: Record<string, (source: Source) => Promise<void>> = {
   async 'sinks and queries lose the rows of a truncate, also all of them'() {
     const shop = new Source(site, 'shop')
+    await site.shell('ottla connector update shop skipped.operations=t')
     const kinds = [copyOf('orders'), revenue, lake, lookUp]
     const results = await Promise.all(kinds.map((kind, at) => kind(site, `result${at}`)))
     for (const rest of ['insert into orders values (2, 1, 5)', 'truncate customers']) {
@@ -266,7 +267,6 @@ const HARMS: Record<string, string> = {
     create unique index other on t (n); alter table t replica identity using index other; update t set id = id + 3`,
   'loses its months': `alter table t add span interval; update t set span = '1 month'`,
   'several dimensions': `alter table t add grid int[]; update t set grid = '{{1}}'`,
-  'no type for it': 'create type pair as (a int); alter table t add two pair; update t set n = 1',
   'generated columns': 'alter table t add twice int generated always as (2 * id) stored',
 }
 
@@ -277,7 +277,6 @@ const CHOICES: Record<string, string> = {
   'have no key': updating('message.key.columns=public.t:id'),
   'loses its months': updating('interval.handling.mode=string'),
   'several dimensions': updating('column.exclude.list=public.t.grid'),
-  'no type for it': updating('include.unknown.datatypes=true'),
   'generated columns': updating('column.exclude.list=public.t.twice'),
 }
 
@@ -285,6 +284,7 @@ for (const [words, statements] of Object.entries(HARMS)) {
   checks[`the remedy or a choice ends the notice "${words}"`] = async (source) => {
     await source.create(`${TABLE}; create publication dbz_publication for table t`, {
       'table.include.list': 'public.t',
+      'event.converting.failure.handling.mode': 'warn',
     })
     await source.sql(statements)
     await source.mend(new RegExp(words), CHOICES[words])

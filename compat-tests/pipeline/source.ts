@@ -37,6 +37,8 @@ export class Source {
     const { name } = this
     await this.call('PUT', '/config', {
       ...configIn('pipeline'),
+      // The checks make stale rows with a truncate.
+      'skipped.operations': 't',
       ...{ 'database.hostname': '127.0.0.1', 'database.port': `${this.#site.server.port}` },
       ...{ 'database.dbname': name, 'slot.name': name, 'topic.prefix': name, ...config },
     })

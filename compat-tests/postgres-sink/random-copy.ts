@@ -8,6 +8,7 @@ import { inChunks } from '../../src/base/in-chunks.ts'
 import { headerBytes } from '../../src/services/connect/converters/java-text.ts'
 import { jsonConverter } from '../../src/services/connect/converters/json/json-converter.ts'
 import { SeededRandom } from '../../test/sim/seeded-random.ts'
+import { DEBEZIUM_DEFAULTS } from '../postgres-source/cases.ts'
 import { Pipeline } from '../postgres-source/harness.ts'
 import { check } from '../runner/check.ts'
 import type { Postgres } from '../servers/postgres.ts'
@@ -76,7 +77,7 @@ async function copy(seed: number, client: pg.Client, source: Pipeline, sink: Sin
     await client.query(`create table copy.${table.name} as table ${table.name} with no data;
       alter table copy.${table.name} add primary key (id)`)
   }
-  await source.start({ 'schema.include.list': 'public', ...setup.source })
+  await source.start({ 'schema.include.list': 'public', ...DEBEZIUM_DEFAULTS, ...setup.source })
   const config = { ...sinkTo(source.server, `${source.name}?currentSchema=copy`), ...setup.sink }
   await sink.start(
     { name: 'copy', topics: 't', ...config, ...UPSERT, ...EVOLVE },
@@ -113,6 +114,8 @@ async function faultsOf(tables: RandomTable[], client: pg.Client, source: Pipeli
   const ofSource = source.progress.warnings?.filter((text) => !FOR_OTHERS.test(text))
   const told = JSON.stringify([ofSource, sink.progress])
   const named = new Set(told.match(/\w+/g))
+  // The config leaves out the columns of unknown types, unless it has them sent.
+  const sent = new Set(source.events.flatMap(({ after }) => Object.keys(after ?? {})))
   const faults: string[] = []
   for (const table of tables) {
     // Without tolerance the task would have failed here. Only a changed type is a reason for that.
@@ -125,6 +128,7 @@ async function faultsOf(tables: RandomTable[], client: pg.Client, source: Pipeli
     const hasMore = new RegExp(String.raw`\.${table.name}\.\w+ and \d+ more`).test(told)
     for (const column of table.columns) {
       if (column.mayDiffer && (hasMore || named.has(column.name))) continue
+      if (column.type.isUnknown && !sent.has(column.name)) continue
       const difference = await differenceIn(client, table, column)
       if (difference) faults.push(`${table.name}.${column.name} ${column.type.name}: ${difference}`)
     }

@@ -1,5 +1,5 @@
 /** Deletes that are skipped, or of which compaction has left only the tombstone. */
-import { deepStrictEqual, doesNotMatch, match } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, match, rejects } from 'node:assert/strict'
 import { type Checks, envelope, field, type Given, struct, UPSERT } from './harness.ts'
 
 const BY_SOURCE = { ...UPSERT, 'collection.name.format': `\${source.table}` }
@@ -23,7 +23,7 @@ export const tombstoneChecks: Checks = {
     }
   },
 
-  'a skipped delete or truncate is a harm to a copy, unless the config asks for it': async (
+  'a delete or a truncate is a bad record for a copy, until the config has chosen': async (
     scene,
   ) => {
     await scene.run(ORDERS)
@@ -36,7 +36,7 @@ export const tombstoneChecks: Checks = {
     const [deleted, truncated] = [event('orders', 'd', 1), event('orders', 't', 1)]
     const alone = tombstone('orders', { id: 1 })
     for (const records of [[deleted, alone], [alone], [truncated]]) {
-      deepStrictEqual(await harmsOf({}, ...records), ['stale-rows orders'])
+      await rejects(harmsOf({}, ...records), /set (delete|truncate).enabled=true/)
       deepStrictEqual(await harmsOf({ 'delete.enabled': 'false' }, ...records), [])
       deepStrictEqual(await harmsOf({ 'insert.mode': 'insert' }, ...records), [])
     }

@@ -20,6 +20,13 @@ export function connectorOf(server: Postgres, name: string, more: Config = {}): 
   }
 }
 
+/** Debezium's defaults skip or alter what ours refuse. */
+export const DEBEZIUM_DEFAULTS: Config = {
+  'skipped.operations': 't',
+  'include.unknown.datatypes': 'false',
+  'event.converting.failure.handling.mode': 'warn',
+}
+
 const tables = (...names: string[]) => ({
   'table.include.list': [...names, 'the_end'].map((name) => `public\\.${name}`).join(),
 })
@@ -36,6 +43,8 @@ export const CASES: Readonly<Record<string, Config>> = {
     'interval.handling.mode': 'string',
     'hstore.handling.mode': 'map',
     'include.unknown.datatypes': 'true',
+    // Debezium leaves out an array of intervals even so, and we send it.
+    'column.exclude.list': 'public.unknown.spans',
     'unavailable.value.placeholder': 'unchanged',
   },
   doubles: {

@@ -8,7 +8,7 @@ import { check, print } from '../runner/check.ts'
 import { debeziumVersion, startDebezium } from '../servers/debezium.ts'
 import { startPostgres } from '../servers/postgres.ts'
 import { until } from '../servers/until.ts'
-import { CASES, connectorOf } from './cases.ts'
+import { CASES, connectorOf, DEBEZIUM_DEFAULTS } from './cases.ts'
 import { startWorker } from './worker.ts'
 
 const sqlOf = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8')
@@ -53,7 +53,11 @@ await server.query(`create role ours superuser login password '${server.password
 const connectors = (prefix: 'ours' | 'theirs') =>
   Object.entries(CASES).map(([name, config]) => {
     const user = prefix === 'ours' ? prefix : server.user
-    return connectorOf(server, `${prefix}_${name}`, { 'database.user': user, ...config })
+    return connectorOf(server, `${prefix}_${name}`, {
+      'database.user': user,
+      ...DEBEZIUM_DEFAULTS,
+      ...config,
+    })
   })
 const jvm = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Duser.timezone=UTC']
 const debezium = await startDebezium(worker.broker.address, connectors('theirs'), jvm)

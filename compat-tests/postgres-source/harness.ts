@@ -107,6 +107,7 @@ export class Pipeline {
       clusterId: 'cluster',
       config: settings.connector.config,
       hiddenColumns: hiddenColumnsOf(taskSettingsOf(settings)),
+      showsRecords: true,
       clock: new NodeClock(),
       logger: { ...quietLogger, warn: (_: object, message: string) => this.logged.push(message) },
       signal,

@@ -179,7 +179,7 @@ export const historyChecks: Checks = {
   },
 
   async 'the warning of a lost value outlasts the task, until a new snapshot'(pipeline) {
-    await stoppedAfter(pipeline, PEOPLE)
+    await stoppedAfter(pipeline, PEOPLE, { 'skipped.operations': 't' })
     await pipeline.sql(`truncate t; alter table t add n int default 7`)
     await resume(pipeline)
     await resume(pipeline)

@@ -194,12 +194,14 @@ export const mistakeChecks: Checks = {
     await rejects(pipeline.sql('delete from log'), /replica identity/)
   },
 
-  async 'a value that its schema cannot hold is null with a warning, or fails the task'(pipeline) {
+  async 'a value that its schema cannot hold fails the task, or is null if the user asks'(
+    pipeline,
+  ) {
     await pipeline.sql(`create table t (id int primary key, n numeric, grid int[]);
       insert into t values (1, 'NaN', '{{1},{2}}')`)
-    await pipeline.start({ 'event.converting.failure.handling.mode': 'fail' })
+    await pipeline.start()
     await fails(pipeline.catchUp(), /public.t.n has NaN .* decimal.handling.mode/)
-    await pipeline.restart()
+    await pipeline.restart({ 'event.converting.failure.handling.mode': 'warn' })
     await pipeline.catchUp()
     deepEqual(
       pipeline.events.map(({ after }) => after),

@@ -12,6 +12,23 @@ const override = (table: string, statement: string) => ({
 })
 
 export const optionChecks: Checks = {
+  async 'a truncate fails the task until the user has chosen, unless it is of an outbox'(pipeline) {
+    await pipeline.sql(
+      'create table t (id int primary key); create table outbox (id int primary key)',
+    )
+    await pipeline.start()
+    await pipeline.catchUp()
+    await pipeline.sql('truncate outbox')
+    await pipeline.catchUp()
+    await pipeline.sql('insert into t values (1); truncate t; insert into t values (2)')
+    await fails(pipeline.catchUp(), /has truncated public.t .*skipped.operations=none/)
+    await pipeline.restart()
+    await fails(pipeline.catchUp(), /has truncated public.t/)
+    await pipeline.restart({ 'skipped.operations': 'none' })
+    await pipeline.catchUp()
+    deepEqual(pipeline.summary(), ['c 1', 't undefined', 'c 2'])
+  },
+
   async 'a truncate that is skipped gives a warning'(pipeline) {
     await pipeline.sql('create table t (id int primary key); insert into t values (1)')
     await pipeline.start({ 'skipped.operations': 't' })

@@ -1,7 +1,7 @@
 /** What the source says of values that Debezium's envelope does not have as they are. */
-import { deepEqual } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, match } from 'node:assert/strict'
 import type { Checks, Pipeline } from './harness.ts'
-import { warning } from './mistakes.ts'
+import { fails, warning } from './mistakes.ts'
 
 /** Takes the events that have come after `changes`, and returns their headers. */
 async function headersAfter(pipeline: Pipeline, changes = ''): Promise<unknown[]> {
@@ -34,10 +34,79 @@ const LOSSES = [
   ['money', '12.34', '90071992547409931.01'],
 ]
 
+const WARNS = { 'event.converting.failure.handling.mode': 'warn' }
+
+/** A type, a value that events cannot have by default, and the setting that the error must name. */
+const REFUSED = [
+  ['numeric', 'NaN', 'decimal.handling.mode', 'string'],
+  ['numeric(9,2) not null default 0', 'NaN', 'decimal.handling.mode', 'double'],
+  ['interval', '1 mon', 'interval.handling.mode', 'string'],
+  ['int[]', '{{1},{2}}', 'event.converting.failure.handling.mode', 'warn'],
+  ['int[]', '[0:1]={1,2}', 'event.converting.failure.handling.mode', 'warn'],
+  ['timetz', '01:00+02', 'event.converting.failure.handling.mode', 'warn'],
+] as const
+
+const refusalChecks = REFUSED.map(([type, value, key, setting]): [string, Checks[string]] => [
+  `${value} as ${type} fails the task, which goes on with ${key}`,
+  async (pipeline) => {
+    await pipeline.sql(`create table t (id int primary key, masked text, excluded text, v ${type})`)
+    pipeline.config = {
+      'column.mask.with.3.chars': 'public.t.masked',
+      'column.exclude.list': 'public.t.excluded',
+    }
+    await pipeline.start()
+    await pipeline.catchUp()
+    await pipeline.sql(`insert into t values (1);
+      insert into t values (2, 'secret', 'secret', '${value}'); insert into t values (3)`)
+    const failure = await pipeline.catchUp().then(() => 'no failure', String)
+    match(failure, new RegExp(`public.t.v .*${key}.*\nThe record: id=2, v=`))
+    doesNotMatch(failure, /secret/)
+    await pipeline.restart({ [key]: setting })
+    await pipeline.catchUp()
+    deepEqual(pipeline.summary(), ['c 1', 'c 2', 'c 3'])
+  },
+])
+
 export const valueChecks: Checks = {
+  ...Object.fromEntries(refusalChecks),
+
+  async 'a column of an unknown type fails the task before it has a slot'(pipeline) {
+    await pipeline.sql(`create type pair as (a int, b text);
+      create table t (id int primary key, two pair, prices money[]);
+      insert into t values (1, (5, 'x'), '{2}')`)
+    await fails(pipeline.start(), /type pair of the column public.t.two.*include.unknown.datatypes/)
+    deepEqual(
+      await pipeline.sql(`select from pg_replication_slots where database = current_database()`),
+      [],
+    )
+    await pipeline.start({ 'include.unknown.datatypes': 'true' })
+    await pipeline.catchUp()
+    deepEqual(Object.values(pipeline.events[0]?.after ?? {}).map(String), ['1', '(5,x)', '{$2.00}'])
+  },
+
+  async 'a column of an unknown type that is added later fails the task at its first change'(
+    pipeline,
+  ) {
+    await pipeline.sql('create type pair as (a int); create table t (id int primary key)')
+    await pipeline.start()
+    await pipeline.catchUp()
+    await pipeline.sql('alter table t add two pair; insert into t values (1, row(5))')
+    await fails(pipeline.catchUp(), /public.t.two/)
+    await pipeline.restart({ 'include.unknown.datatypes': 'false' })
+    await pipeline.catchUp()
+    deepEqual(
+      pipeline.events.map(({ after }) => after),
+      [{ id: 1 }],
+    )
+  },
+
   async 'the status names a column once events lose a part of a value'(pipeline) {
     await pipeline.sql(`create table t (${LOSSES.map(([type], at) => `c${at} ${type}`)})`)
-    await pipeline.start({ 'time.precision.mode': 'connect', 'decimal.handling.mode': 'double' })
+    await pipeline.start({
+      ...WARNS,
+      'time.precision.mode': 'connect',
+      'decimal.handling.mode': 'double',
+    })
     const insert = (at: number) => `insert into t values (${LOSSES.map((row) => `'${row[at]}'`)})`
     deepEqual(await namedAfter(pipeline, insert(1)), [])
     deepEqual(
@@ -64,7 +133,7 @@ export const valueChecks: Checks = {
     await pipeline.sql(`create table t (id serial primary key, n numeric(5) default 7, list numeric(9,2)[] not null);
       alter table t alter list set storage external;
       insert into t values (1, 1, array_fill(1, '{3000}')), (2, null, '{}'), (3, 'NaN', '{}')`)
-    await pipeline.start()
+    await pipeline.start(WARNS)
     deepEqual(await headersAfter(pipeline), [{}, { null: ['n'] }, { unconverted: ['n'] }])
     await warning(pipeline, /public.t.n is NULL .* replace.null.with.default/)
     const changes = `update t set n = null where id = 1; update t set id = 4, n = 1 where id = 1;

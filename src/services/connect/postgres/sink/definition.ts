@@ -12,7 +12,7 @@ const KEY_FIELDS = 'The fields of the primary key. Default: all of that place.'
 const INCLUDED = 'The only fields that are written besides the key, each as FIELD or TOPIC:FIELD.'
 const ZONE = 'The zone of the times that have none. Default: UTC.'
 const OF_CONFLUENT = "A key of Confluent's class. It must agree with the key that this class has."
-const SKIPS = 'Default: false, with a notice if an upsert skips one.'
+const SKIPS = 'Without it, they are bad records for an upsert, and else skipped.'
 const RENAME = 'rename topics with RegexRouter, or set collection.name.format'
 
 const OF_BOTH: readonly ConfigKey[] = [
@@ -28,6 +28,7 @@ const OF_BOTH: readonly ConfigKey[] = [
     'BOOLEAN',
     `Whether delete events and tombstones delete rows. ${SKIPS}`,
   ),
+  optional('truncate.enabled', 'BOOLEAN', `Whether truncate events empty tables. ${SKIPS}`),
   key('batch.size', 'INT', '5000', 'The most rows in one statement.', { min: 1 }),
   {
     name: 'unavailable.value.placeholder',
@@ -57,7 +58,6 @@ export const postgresSink: ConnectorDefinition = {
     optional('connection.username', 'STRING', USER),
     choice('primary.key.mode', KEY_MODES, KEY_MODE),
     optional('primary.key.fields', 'LIST', KEY_FIELDS),
-    optional('truncate.enabled', 'BOOLEAN', `Whether truncate events empty tables. ${SKIPS}`),
     choice('schema.evolution', ['none', 'basic'], 'basic creates tables and adds columns.'),
     optional('collection.name.format', 'STRING', NAME_FORMAT),
     optional('table.name.format', 'STRING', 'The older name of collection.name.format.'),

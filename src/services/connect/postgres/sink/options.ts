@@ -4,7 +4,6 @@ import { listIn } from '../../plugins/values.ts'
 import { type CheckExcluded, checkingExcluded } from './excluded-fields.ts'
 import { type NamePart, partsOf } from './names.ts'
 import { offsetsOf, type TimeZone } from './values/time-zone.ts'
-import type { Warning } from './warnings.ts'
 
 export const INSERT_MODES = ['insert', 'upsert', 'update'] as const
 export const KEY_MODES = ['none', 'kafka', 'record_key', 'record_value', 'record_header'] as const
@@ -28,8 +27,8 @@ export interface Options {
   readonly keyFields: readonly string[]
   readonly deletes: boolean
   readonly truncates: boolean
-  /** The warnings for a skipped `delete` and `truncate`, unless the config asks to skip them. */
-  readonly warningsOfSkipped: Readonly<Record<string, Warning>>
+  /** Why a `delete` and a `truncate` must not be skipped, unless the config asks for that. */
+  readonly refusalsOfSkipped: Readonly<Record<string, string>>
   readonly fieldLists: Readonly<Record<'included' | 'excluded', readonly string[]>>
   readonly checkExcluded: CheckExcluded
   readonly createsTables: boolean
@@ -77,12 +76,16 @@ export function keyNamesOf(config: Config): KeyNames {
 }
 
 /** Only an upsert by a row's key keeps a copy. Any other sink is meant to differ from its source. */
-function warningsOfSkipped(config: Config, keyNames: KeyNames): Record<string, Warning> {
+function refusalsOfSkipped(config: Config, keyNames: KeyNames): Record<string, string> {
   if (config['insert.mode'] !== 'upsert' || config[keyNames.keyMode] === 'kafka') return {}
   if (config['delete.enabled'] === 'false') return {}
-  if (config['truncate.enabled'] === 'false') return { delete: 'skippedDelete' }
-  const truncate = keyNames === CONFLUENT ? 'unsupportedTruncate' : 'skippedTruncate'
-  return { delete: 'skippedDelete', truncate }
+  const refusals = ['delete', 'truncate']
+    .filter((action) => config[`${action}.enabled`] === undefined)
+    .map((action) => [
+      action,
+      `it is a ${action}, and the copy would keep rows that the source has lost. To apply such records, set ${action}.enabled=true. To skip them, set it to false`,
+    ])
+  return Object.fromEntries(refusals)
 }
 
 /** Throws `ConnectError` if the format for table names is invalid. */
@@ -101,7 +104,7 @@ export function optionsOf(config: Config): Options {
     keyFields: listIn(config[keyNames.keyFields]),
     deletes: config['delete.enabled'] === 'true',
     truncates: config['truncate.enabled'] === 'true',
-    warningsOfSkipped: warningsOfSkipped(config, keyNames),
+    refusalsOfSkipped: refusalsOfSkipped(config, keyNames),
     fieldLists: { included: [...included], excluded: [...excluded] },
     checkExcluded: checkingExcluded(excluded),
     createsTables: evolves || config['auto.create'] === 'true',

@@ -93,19 +93,19 @@ export class TargetTables {
     )
   }
 
-  /** Warns if a skipped record leaves rows in a copy. Returns false if its table must be read. */
-  noteSkipped({ topic, value }: SinkRecord, skipped: Skipped): boolean {
-    const warning = this.#options.warningsOfSkipped[skipped]
-    if (warning === undefined) return true
+  /** Throws `DataError` if a copy would keep rows. Returns false if its table must be read. */
+  checkSkipped({ topic, value }: SinkRecord, skipped: Skipped): boolean {
+    const refusal = this.#options.refusalsOfSkipped[skipped]
+    if (refusal === undefined) return true
     const target = this.known(topic, { source: memberOf(value, 'source') })
-    if (target) this.#warn(target.table, null, warning)
+    if (target) throw new DataError(refusal)
     return target !== undefined
   }
 
-  async readAndNoteSkipped(record: SinkRecord, skipped: Skipped): Promise<void> {
-    if (this.noteSkipped(record, skipped)) return
+  async readAndCheckSkipped(record: SinkRecord, skipped: Skipped): Promise<void> {
+    if (this.checkSkipped(record, skipped)) return
     await this.#read(record.topic, { source: memberOf(record.value, 'source') })
-    this.noteSkipped(record, skipped)
+    this.checkSkipped(record, skipped)
   }
 
   async extend(topic: string, event: Event, target: TargetTable): Promise<TargetTable> {

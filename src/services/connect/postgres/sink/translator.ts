@@ -64,7 +64,7 @@ export class Translator {
     try {
       const event = this.#tombstones.resolve(record, eventOf(record, this.#options))
       if (typeof event === 'string')
-        return this.#targets.noteSkipped(record, event) ? event : undefined
+        return this.#targets.checkSkipped(record, event) ? event : undefined
       return this.#targets.known(record.topic, event)?.changeOf(event, record.topic, newKey)
     } catch (error) {
       if (error instanceof DataError) return undefined
@@ -88,7 +88,7 @@ export class Translator {
     try {
       const event = this.#tombstones.resolve(record, eventOf(record, this.#options))
       if (typeof event === 'string') {
-        await this.#targets.readAndNoteSkipped(record, event)
+        await this.#targets.readAndCheckSkipped(record, event)
         return event
       }
       target = this.#targets.known(topic, event) ?? (await this.#targets.find(topic, event))

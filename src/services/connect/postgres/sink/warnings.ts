@@ -16,11 +16,6 @@ const ADDED =
   'the sink has added the column, and cannot be sure what older rows have in the source. If the column was renamed or filled there, take a new snapshot.'
 const TRANSFORMED =
   'the source has marked a stand-in, but a transform has dropped or renamed the field. Under a new name the stand-in is stored, so keep the name.'
-const SKIPPED_DELETE =
-  'deletes are skipped, so the copy keeps deleted rows. If you want that, set delete.enabled=false.'
-const SKIPPED_TRUNCATE = 'a truncate was skipped, so the copy keeps its rows.'
-
-const DELETES = `With delete.enabled=true, later deletes apply to all tables of this sink. ${REFILL}`
 
 export const WARNINGS = {
   nullStored: [
@@ -59,12 +54,6 @@ export const WARNINGS = {
     'compaction has removed a delete event, and its tombstone does not tell the table or the row, so the copy may keep deleted rows. Set primary.key.mode=record_key, and name the tables by their topics.',
     REFILL,
   ],
-  skippedDelete: ['stale-rows', SKIPPED_DELETE, DELETES],
-  skippedTruncate: [
-    'stale-rows',
-    `${SKIPPED_TRUNCATE} If you want that, set truncate.enabled=false.`,
-    `With truncate.enabled=true, a later one also removes the rows of other sources. ${REFILL}`,
-  ],
   unorderedTruncate: [
     'missing-rows',
     'a truncate came from a topic with several partitions, so it may have removed later rows, or left earlier ones.',
@@ -85,8 +74,6 @@ export const WARNINGS = {
     'a new snapshot has sent the rows again, and insert.mode=insert appends them to the earlier ones.',
     REFILL,
   ],
-  /** Confluent's class has no key for truncates. */
-  unsupportedTruncate: ['stale-rows', SKIPPED_TRUNCATE, REFILL],
 } as const satisfies Record<string, Row>
 
 export type Warning = keyof typeof WARNINGS

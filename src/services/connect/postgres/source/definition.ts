@@ -85,9 +85,15 @@ const KEYS: readonly ConfigKey[] = [
   textKey('replica.identity.autoset.values', null, 'As in public.a:FULL,public.b:INDEX name.'),
   flag('provide.transaction.metadata', false, 'Whether transactions have BEGIN and END events.'),
   textKey('topic.transaction', 'transaction', 'Their topic, after the prefix.'),
-  key('skipped.operations', 'LIST', 't', 'Of create, update, delete and truncate.', {
-    values: ['c', 'u', 'd', 't', 'none'],
-  }),
+  key(
+    'skipped.operations',
+    'LIST',
+    null,
+    'Of c, u, d and t. Without it, a TRUNCATE fails the task.',
+    {
+      values: ['c', 'u', 'd', 't', 'none'],
+    },
+  ),
   key('tombstones.on.delete', 'BOOLEAN', 'true', 'Whether a tombstone follows each delete.'),
   key('skip.messages.without.change', 'BOOLEAN', 'false', 'Needs REPLICA IDENTITY FULL.'),
   choice('decimal.handling.mode', ['precise', 'string', 'double'], 'For numeric and money.'),
@@ -107,7 +113,12 @@ const KEYS: readonly ConfigKey[] = [
   choice('interval.handling.mode', ['numeric', 'string'], 'Microseconds, or ISO 8601.'),
   choice('binary.handling.mode', ['bytes', 'base64', 'base64-url-safe', 'hex'], 'For bytea.'),
   choice('hstore.handling.mode', ['json', 'map'], 'For hstore.'),
-  key('include.unknown.datatypes', 'BOOLEAN', 'false', 'Sends other types as bytes of text.'),
+  key(
+    'include.unknown.datatypes',
+    'BOOLEAN',
+    null,
+    'Whether other types are sent as bytes of text, or left out. Without it, they fail the task.',
+  ),
   key(
     'unavailable.value.placeholder',
     'STRING',
@@ -116,8 +127,8 @@ const KEYS: readonly ConfigKey[] = [
   ),
   choice(
     'event.converting.failure.handling.mode',
-    ['warn', 'fail', 'skip'],
-    'For a value that its schema cannot hold: null with a warning, failure, or null.',
+    ['fail', 'warn', 'skip'],
+    'For a value that its schema cannot hold: failure, null with a warning, or null.',
   ),
   choice('schema.name.adjustment.mode', ['none', 'avro'], 'Makes schema names valid in Avro.'),
   choice('field.name.adjustment.mode', ['none', 'avro'], 'The same for field names.'),

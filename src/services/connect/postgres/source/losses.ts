@@ -25,6 +25,14 @@ export function isSkippedTruncate(doubt: number | string): boolean {
   return `${doubt}`.startsWith(SKIPPED_TRUNCATE)
 }
 
+/** Whether the user has chosen a mode whose nature is the loss with this text. */
+export function isAskedFor({ decimalMode, timeMode }: Settings, text: string): boolean {
+  return (
+    (decimalMode === 'double' && text.includes(KEPT_BY_STRINGS)) ||
+    (timeMode === 'connect' && text.includes(KEPT_BY_ADAPTIVE))
+  )
+}
+
 /** Returns the notice for the text of a loss in `column`, which is `schema.table.column`. */
 export function noticeOfLoss(
   settings: Settings,
@@ -32,10 +40,7 @@ export function noticeOfLoss(
   column: string,
   text: string,
 ): Notice {
-  const isAskedFor =
-    (settings.decimalMode === 'double' && text.includes(KEPT_BY_STRINGS)) ||
-    (settings.timeMode === 'connect' && text.includes(KEPT_BY_ADAPTIVE))
-  return noticeOf(isAskedFor ? 'advice' : 'wrong-values', {
+  return noticeOf(isAskedFor(settings, text) ? 'advice' : 'wrong-values', {
     subject: column,
     text,
     choices: [`${CHANGE_CONFIG} ${SNAPSHOT}`, accepting('connector', settings.name, table)],

@@ -106,7 +106,8 @@ export function settingsOf(config: Config, referredKeys: readonly string[] = [])
     transactionTopic: isOn('provide.transaction.metadata')
       ? `${text('topic.prefix')}.${text('topic.transaction')}`
       : undefined,
-    skipped: new Set(text('skipped.operations').split(',')),
+    skipped: new Set((config['skipped.operations'] ?? 't').split(',')),
+    refusesTruncates: config['skipped.operations'] === undefined,
     hasTombstones: isOn('tombstones.on.delete'),
     skipsUnchanged: isOn('skip.messages.without.change'),
     decimalMode: text('decimal.handling.mode'),
@@ -116,6 +117,7 @@ export function settingsOf(config: Config, referredKeys: readonly string[] = [])
     binaryMode: text('binary.handling.mode'),
     hstoreMode: text('hstore.handling.mode'),
     hasUnknownTypes: isOn('include.unknown.datatypes'),
+    refusesUnknownTypes: config['include.unknown.datatypes'] === undefined,
     placeholder: /^hex:/i.test(placeholder)
       ? Buffer.from(placeholder.slice(4), 'hex')
       : Buffer.from(placeholder),

@@ -1,5 +1,5 @@
 import { ConnectError } from '../../errors.ts'
-import type { Catalog } from './catalog.ts'
+import { type Catalog, nameOf } from './catalog.ts'
 import type { CatchUp } from './catch-up.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { type Change, EventBatch, instantOf, type Transaction } from './events.ts'
@@ -70,6 +70,7 @@ export class ChangeStream {
       await this.incremental.follow(changes)
       const events = new EventBatch(settings, clock.now(), this.#metadata)
       for (const change of catchUp ? await catchUp.remove(changes) : changes) {
+        if (change.operation === 't') this.#checkTruncate(change)
         events.addChange(change)
         history.gaps.follow(change)
       }
@@ -85,6 +86,18 @@ export class ChangeStream {
       ;[yieldedLsn, yieldedMs] = [this.#lsn, nowMs]
       yield { records: events.records, offset: this.#offset(catchUp?.sent) }
     }
+  }
+
+  /** Throws unless the user has chosen, or the topic is no copy of its table, as for an outbox. */
+  #checkTruncate({ table, transaction }: Change): void {
+    const { settings, history } = this.#source
+    if (!settings.refusesTruncates || history.gaps.stale.areMeant(table.description)) return
+    const time = new Date(transaction.time.ms).toISOString()
+    throw new ConnectError(
+      `The transaction ${transaction.id} has truncated ${nameOf(table.description)} at ${time}, and ` +
+        `the topic ${table.topic} and its copies still have the rows. To send truncates, set ` +
+        'skipped.operations=none. To skip them, and keep those rows, set skipped.operations=t.',
+    )
   }
 
   #offset(snapshot: Snapshot | undefined): Offset {

@@ -1,15 +1,17 @@
 import { SNAPSHOT } from '../../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../../notices/notice.ts'
+import { withRecord } from '../../../notices/shown-record.ts'
 import type { Data, StructSchema, Value } from '../../data/schema.ts'
 import { NO_DATA } from '../../data/schema.ts'
 import { ConnectError } from '../../errors.ts'
+import { shortenText } from '../../plugins/values.ts'
 import { type Column, nameOf, namesOfColumn, type TableDescription } from './catalog.ts'
 import { envelopeOf } from './envelope.ts'
 import { HeaderWriter } from './header-writer.ts'
-import { noticeOfLoss, skippedTruncateText, startOfLoss } from './losses.ts'
+import { isAskedFor, noticeOfLoss, skippedTruncateText, startOfLoss } from './losses.ts'
 import { maskFor, maskType } from './masks.ts'
 import { recordKeyOf } from './patterns.ts'
-import { adviceOf, CHANGE_CONFIG, UNTIL_SNAPSHOT } from './remedies.ts'
+import { adviceOf, UNTIL_SNAPSHOT } from './remedies.ts'
 import type { Field, Row } from './row.ts'
 import { topicOf } from './settings.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
@@ -20,9 +22,13 @@ export type { Row }
 
 export interface TableContext {
   readonly settings: TypeSettings
+  /** Whether an error may show the columns of a row that are neither masked nor excluded. */
+  readonly showsRecords?: boolean | undefined
   /** With the OID of a table, the notice outlasts the task, until that table is sent again. */
   warn(notice: Notice, oid?: number): void
 }
+
+const ON_FAILURE = 'event.converting.failure.handling.mode'
 
 const UNLIKELY: Readonly<Record<string, Value>> = {
   int16: -(2 ** 15),
@@ -135,10 +141,10 @@ export class Table {
       const text = row[field.index]
       try {
         if (text === null) values[at] = this.#null(field)
-        else values[at] = text === undefined ? this.#unchanged(field) : this.#read(field, text)
+        else values[at] = text === undefined ? this.#unchanged(field) : this.#read(field, text, row)
       } catch (error) {
         if (!(error instanceof UnconvertibleValue)) throw error
-        values[at] = this.#insteadOf(field, error, text === undefined)
+        values[at] = this.#insteadOf(field, error, row)
       }
     }
     return values
@@ -157,13 +163,17 @@ export class Table {
     return field.whenNull
   }
 
-  #read(field: Field, text: string): Value {
+  #read(field: Field, text: string, row: Row): Value {
     const value = field.type.read(text)
     const loss = field.lossOf?.(text)
-    if (loss !== undefined) {
-      field.lossOf = undefined
-      this.#warnOfLoss(field.index, `${startOfLoss(this.#nameOf(field.index))}${loss}.`)
+    if (loss === undefined) return value
+    const { settings } = this.#context
+    const fact = `${startOfLoss(this.#nameOf(field.index))}${loss}.`
+    if (settings.conversionFailureMode === 'fail' && !isAskedFor(settings, loss)) {
+      throw this.#refusal(`${fact} To accept that, set ${ON_FAILURE}=warn.`, row)
     }
+    field.lossOf = undefined
+    this.#warnOfLoss(field.index, fact)
     return value
   }
 
@@ -175,21 +185,32 @@ export class Table {
     )
   }
 
-  #insteadOf(
-    { index, schema, type }: Field,
-    { message }: UnconvertibleValue,
-    isUnchanged: boolean,
-  ): Value {
+  #insteadOf({ index, schema, type }: Field, { message }: UnconvertibleValue, row: Row): Value {
     const { conversionFailureMode } = this.#context.settings
     const fact = `The column ${this.#nameOf(index)} has ${message}.`
-    if (conversionFailureMode === 'fail' || !(schema.isOptional || isUnchanged)) {
-      throw new ConnectError(`${fact} Change that, or put the column into column.exclude.list.`)
+    const standIn = schema.isOptional ? 'null' : 'zero or an empty value'
+    const canStandIn = schema.isOptional || row[index] === undefined
+    if (conversionFailureMode === 'fail' || !canStandIn) {
+      const other = canStandIn ? ` To send ${standIn} for such values, set ${ON_FAILURE}=warn.` : ''
+      const exclude = 'To go on without the column, put it into column.exclude.list.'
+      throw this.#refusal(`${fact}${other} ${exclude}`, row)
     }
     if (conversionFailureMode === 'warn' || !schema.isOptional) {
-      const standIn = schema.isOptional ? 'null' : 'zero or an empty value'
       this.#warnOfLoss(index, `${fact} Events have ${standIn} in its place.`)
     }
     return schema.isOptional ? null : type.zero
+  }
+
+  /** Returns the error for a row. Its key comes first, since the end of a long row is cut. */
+  #refusal(message: string, row: Row): ConnectError {
+    const members = [...this.usedIndexes]
+      .filter((index) => !this.maskedIndexes.has(index) && row[index] !== undefined)
+      .map((index) => {
+        const text = row[index] ?? null
+        return `${this.description.columns[index]?.name}=${text === null ? 'NULL' : shortenText(text)}`
+      })
+    const shown = this.#context.showsRecords ? members.join(', ') : undefined
+    return new ConnectError(withRecord(message, shown))
   }
 
   #fieldOf(column: Column, index: number): Field[] {
@@ -199,8 +220,12 @@ export class Table {
       columnTypeOf(column.type, column.modifier, settings) ??
       (this.keyIndexes.includes(index) ? textual() : undefined)
     if (clear === undefined) {
-      this.#warnOfUnknownType(this.#nameOf(index))
-      return []
+      if (!settings.refusesUnknownTypes) return []
+      throw new ConnectError(
+        `Events have no schema for the type ${column.type.name} of the column ${this.#nameOf(index)}. ` +
+          'To send the text of such columns as bytes, set include.unknown.datatypes=true. To leave ' +
+          'them out, set it to false.',
+      )
     }
     const type = this.#masked(clear, column, index)
     const isOptional = type.schema.isOptional || !column.isRequired
@@ -263,14 +288,6 @@ export class Table {
     }
     this.maskedIndexes.add(index)
     return type
-  }
-
-  #warnOfUnknownType(subject: string): void {
-    const { settings, warn } = this.#context
-    const advice = settings.hasUnknownTypes ? '' : ' Try include.unknown.datatypes=true.'
-    const text = `The column ${subject} is left out, as events have no type for it.${advice}`
-    const until = 'the connector is restarted, and the column is sent, excluded or dropped'
-    warn(noticeOf('missing-column', { subject, text, choices: [CHANGE_CONFIG, SNAPSHOT], until }))
   }
 
   #warnOfLoss(index: number, text: string): void {

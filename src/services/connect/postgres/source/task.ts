@@ -10,6 +10,7 @@ import type {
 import type { Connection } from '../connection.ts'
 import { Catalog } from './catalog.ts'
 import { checkMasks } from './check-masks.ts'
+import { checkTypes } from './check-types.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { runHeartbeatAction } from './heartbeat-action.ts'
 import { TableHistory } from './history/table-history.ts'
@@ -41,6 +42,7 @@ export const startPostgresSource: StartSource = async (context, offsets, stored,
     const ofTables = {
       settings: { serverMoneyScale: plan.state.moneyScale, ...settings },
       topics,
+      showsRecords: context.showsRecords,
       warn(notice: Notice, oid?: number) {
         if (oid === undefined || !history.keepWarning(oid, notice.text)) progress.warn(notice)
       },
@@ -57,6 +59,7 @@ export const startPostgresSource: StartSource = async (context, offsets, stored,
       history.goneNames,
       context.hiddenColumns ?? [],
     )
+    if (plan.slotLsn === undefined) await checkTypes(plan.connection, ofTables, tables)
     if (plan.willRead) await checkOverrides(new Catalog(plan.connection), ofTables, tables)
     if (plan.skipsChanges) history.gaps.note('skipped')
     if (plan.replication !== undefined) await history.checkGaps()

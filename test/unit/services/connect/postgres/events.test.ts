@@ -13,6 +13,7 @@ const DESCRIPTION = {
   ...{ oid: 1, schema: 'public', name: 't', key: ['id'], isKeyTotal: true, ancestors: [] },
   columns: ['id', 'n'].map((name) => ({ name, ...column })),
 }
+const ALL = { 'skipped.operations': 'none' }
 const transaction = { id: 1, time: instantOf(0), beginLsn: 1, commitLsn: 2, previousLsn: 0 }
 
 /** An insert, an update that changes nothing, an update, a new key, a delete and a truncate. */
@@ -33,7 +34,7 @@ it.each([
   [{ 'skipped.operations': 'u,t' }, 'c1 d1 c2 d2'],
   [{ 'skipped.operations': 'd', 'tombstones.on.delete': 'true' }, 'c1 u1 u1 c2 t'],
 ])('with %j, changes of the Postgres source become the records %s', (config, expected) => {
-  const settings = { ...settingsOf(config), serverMoneyScale: 2 }
+  const settings = { ...settingsOf({ ...ALL, ...config }), serverMoneyScale: 2 }
   const table = new Table(DESCRIPTION, { settings, warn: () => undefined })
   const batch = new EventBatch(settings, 0)
   for (const [operation, ...rows] of CHANGES) {
@@ -61,7 +62,7 @@ it.each([
       name,
       type: { ...type, name: of },
     }))
-    const settings = { ...settingsOf({}), serverMoneyScale: 2 }
+    const settings = { ...settingsOf(ALL), serverMoneyScale: 2 }
     const table = new Table({ ...DESCRIPTION, columns, key }, { settings, warn: () => undefined })
     const batch = new EventBatch(settings, 0)
     const rows = { before: undefined, after: undefined, identity: undefined }

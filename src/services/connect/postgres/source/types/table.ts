@@ -69,7 +69,7 @@ const MADE = new Map<string, Maker>([
   ['bytea', (_, settings) => binary(settings, (text) => Buffer.from(text.slice(2), 'hex'))],
 ])
 
-/** Debezium leaves out columns with arrays of these types, whatever its config says. */
+/** Debezium has no schema for arrays of these types, so they count as unknown. */
 const NO_ARRAYS = new Set(['money', 'name', 'interval', 'varbit', 'xml', 'point', 'refcursor'])
 
 /** Returns the base type of a domain, through all levels, or else the type itself. */
@@ -79,7 +79,7 @@ export function rootOf(type: SqlType, modifier: number): { type: SqlType; modifi
   return rootOf(base.type, modifier < 0 ? base.modifier : modifier)
 }
 
-/** Returns how events have a type, or undefined if columns of this type are left out. */
+/** Returns how events have a type, or undefined if they have no schema for it. */
 export function columnTypeOf(
   declared: SqlType,
   declaredModifier: number,
@@ -89,7 +89,7 @@ export function columnTypeOf(
   const unknown = settings.hasUnknownTypes ? binary(settings, Buffer.from) : undefined
   const { item } = type
   if (item === undefined) return knownTypeOf(type, modifier, settings) ?? unknown
-  if (item.isBuiltIn && NO_ARRAYS.has(item.name)) return undefined
+  if (item.isBuiltIn && NO_ARRAYS.has(item.name)) return unknown
   const known = knownTypeOf(item, modifier, settings)
   if (known !== undefined) return arrayOf(known, item.labels === undefined, item.delimiter)
   return unknown && arrayOf(unknown, false, item.delimiter)
