@@ -254,10 +254,10 @@ export interface TestIsolation {
 /** What every broker and cluster offers for tests that expect no record. */
 export interface IdleWait {
   /**
-   * Resolves when the application has finished, so that a test can expect no record. All consumers
-   * have then fetched their records, all groups have committed them, and no transaction is open.
-   * No record was written, fetched or committed for `quietMs`, counted from the call at the
-   * earliest. It fails, and names the group, if a consumer has gone without finishing a record.
+   * Resolves when the application has finished, so that a test can expect no record. No record or
+   * transaction is then unfinished, and the clients have been quiet for `quietMs` since the call. A
+   * record is unfinished until its consumers have committed it, or if nobody has got it from the
+   * test. The error names the consumer or the topic.
    *
    * ```js
    * await broker.createTopics(['orders'])
@@ -480,16 +480,22 @@ export interface ResetOptions {
 export interface WaitForIdleOptions {
   /** The only topics whose consumers and writers count. They must exist. Default: all. */
   readonly topics?: readonly string[]
-  /** Groups and client ids of consumers that may be stuck or gone. A `*` ends a prefix. */
+  /**
+   * Groups and client ids that may be stuck or gone, transactional ids that may stay open, and topics
+   * that nobody has to read. A `*` ends a prefix.
+   */
   readonly ignore?: readonly string[]
-  /** With false, a group has finished once it has fetched all records. Default: true. */
+  /**
+   * With false, a group has finished once it has fetched all records, even if its handler hangs or
+   * has thrown. By default, that holds only for a group of kafkajs that has never committed.
+   */
   readonly waitForCommits?: boolean
   /**
    * How long no record may have been written, fetched or committed. Default: 2,000, and 5,000 for a
    * consumer that has stopped fetching.
    */
   readonly quietMs?: number
-  /** When the wait fails, but never before `quietMs`. Default: 10,000 more than `quietMs`. */
+  /** When unfinished work fails the wait, but not before `quietMs`. Default: 10,000 more than that. */
   readonly timeoutMs?: number
 }
 
@@ -503,7 +509,10 @@ export interface ClearRecordsOptions extends WaitOptions {
    * paused. A name that ends with `*` is a prefix.
    */
   readonly ignore?: readonly string[]
-  /** With false, a group has finished once it has fetched all records. Default: true. */
+  /**
+   * With false, a group has finished once it has fetched all records, even if its handler hangs or
+   * has thrown. By default, that holds only for a group of kafkajs that has never committed.
+   */
   readonly waitForCommits?: boolean
   /**
    * How long no client may have got, written or committed a record. A given time counts from the
@@ -751,7 +760,10 @@ export interface RecordSchema {
 export interface ReadOptions {
   /** Default: all partitions. */
   readonly partition?: number
-  /** Default: 'read_uncommitted', which includes records of open and aborted transactions. */
+  /**
+   * By default, all records are read but those of open and aborted transactions. 'read_uncommitted'
+   * includes those, and 'read_committed' stops at the first open transaction, as a consumer does.
+   */
   readonly isolationLevel?: 'read_uncommitted' | 'read_committed'
   /** Maximum number of records. Default: no limit. */
   readonly limit?: number
@@ -775,16 +787,11 @@ export interface WaitForConsumerOptions extends WaitOptions {
 }
 
 export interface WaitForRecordsOptions extends ReadOptions, WaitOptions {
-  /**
-   * By default, a wait sees all records but those of open and aborted transactions. With
-   * 'read_committed' it stops at the first open transaction, as a consumer does.
-   */
-  readonly isolationLevel?: 'read_uncommitted' | 'read_committed'
   /** Maximum number of records to examine. Default: no limit. */
   readonly limit?: number
   /** Number of matching records to wait for. Default: 1. */
   readonly count?: number
-  /** Selects the records that match. Default: all. */
+  /** Selects the records that match, and is asked once for each. Default: all. */
   readonly where?: (record: StoredRecord) => boolean
 }
 
