@@ -146,7 +146,8 @@ async function getsAllOnce(scene: Scene, mode: Mode, reason: RegExp) {
   await until('the report had a reason', () => reason.test(kafka.chaos()?.summary ?? ''))
   if (mode !== 'streams' && mode !== 'never')
     await kafka.caughtUp('billing', { timeoutMs: LIMIT_MS })
-  const results = mode === 'transaction' ? await kafka.records('out') : consumer.records
+  const all = { isolationLevel: 'read_uncommitted' } as const
+  const results = mode === 'transaction' ? await kafka.records('out', all) : consumer.records
   equal(results.length, TESTS.flat().length)
 }
 

@@ -8,6 +8,7 @@ import { check, print } from '../runner/check.ts'
 import { jestFor, ottlaRun, project, runTests, vitest } from './project.ts'
 import { confluentVersion } from './toolchain.ts'
 
+const APPS = ['kafkajs', 'confluent', 'platformatic', 'platformatic-commits']
 const NO_INVOICE = /no record|0 of 1/
 const INVOICE = /to deeply equal \[\]|toEqual/
 const UNFINISHED = /has not finished.*group billing/s
@@ -26,6 +27,7 @@ const TWINS: Readonly<Record<string, RegExp>> = {
   'quietMs, if it bills gifts late: gift': INVOICE,
   'not.toReceiveRecord, if it bills gifts: gift': /gift/,
   'not.toReceiveRecord, if it bills gifts late: gift': /gift/,
+  'not.toReceiveRecord, if it hangs: gift': UNFINISHED,
   'clearRecords, if it bills only tea: rum': NO_INVOICE,
   'reset, if it bills only tea: rum': NO_INVOICE,
 }
@@ -37,6 +39,7 @@ const UNSEEN_WITH_AUTOCOMMIT = [
   'waitForIdle, if it bills gifts late: gift',
   'waitForIdle, if it hangs: gift',
   'not.toReceiveRecord, if it bills gifts late: gift',
+  'not.toReceiveRecord, if it hangs: gift',
 ]
 
 print({ client: "kafkajs, Platformatic's client, Confluent's client", version: confluentVersion })
@@ -82,6 +85,31 @@ async function checkRecipes(app: string, how: string, words: string[]): Promise<
   })
 }
 
+const planted = folderFor('planted')
+for (const file of ['apps.cjs', 'planted.test.cjs']) {
+  copyFileSync(join(project, file), join(planted, file))
+}
+
+/** With a commit on receipt, no request shows that these handlers still work. */
+const UNSEEN_PLANTED = /if it (bills after (3\.5|8|20) s|hangs|shuts down)/
+
+async function checkPlanted(app: string): Promise<void> {
+  await check('groups', `${app}: a slow, stuck or crashing handler fails its test`, async () => {
+    const words = [...vitest, '--globals', '--testTimeout=90000', '--hookTimeout=60000']
+    const { tests } = await runTests([...words, '--maxConcurrency=11'], app, planted)
+    equal(tests.length, 22)
+    const wrong = tests.flatMap(({ fullName, status, failureMessages: [message = ''] }) => {
+      const isUnseen = app === 'platformatic' && UNSEEN_PLANTED.test(fullName)
+      const isAsExpected =
+        isUnseen || fullName.endsWith('is right')
+          ? status === 'passed'
+          : [UNFINISHED, INVOICE, /has such a record/].some((it) => it.test(message))
+      return isAsExpected ? [] : `${fullName} has ${status}: ${message}`
+    })
+    deepEqual(wrong, [])
+  })
+}
+
 const steps = stepsOf(readPage('docs/testing.md'), () => [])
 function fileOfPage(name: string): string {
   const step = steps.find((it) => 'file' in it && it.file === name)
@@ -118,8 +146,9 @@ async function checkPage(app: string, file: string): Promise<void> {
 }
 
 // The tests mostly wait, so they run side by side.
+await Promise.all(APPS.map(checkPlanted))
 await Promise.all(
-  ['kafkajs', 'confluent', 'platformatic', 'platformatic-commits'].flatMap((app) =>
+  APPS.flatMap((app) =>
     Object.entries(runsOf(app)).map(([how, words]) => checkRecipes(app, how, words)),
   ),
 )

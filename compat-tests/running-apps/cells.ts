@@ -28,6 +28,7 @@ interface Row {
   readonly variables?: Readonly<Record<string, string>>
   /** The options that the guide has for what a broker cannot know. A failure must name them. */
   readonly toWait?: object
+  /** The options for `clearRecords` after a handler has thrown on purpose. */
   readonly afterFailure?: object
 }
 

@@ -112,7 +112,7 @@ def test_after_a_handler_throws(ottla, orders):
     write(ottla, ["poison"])
     options = CELL.get("afterFailure", {})
     if options:
-        require_advice(ottla, "DELETE", "/records", options)
+        require_advice(ottla, "DELETE", "/records", {"ignore": ["billing"]})
     ottla.call("DELETE", "/records", **options, **PATIENT)
     wait_for_consumer(ottla)
     write(ottla, orders[:1])

@@ -96,7 +96,7 @@ onOwnBroker(
   expectNoInvoice(),
 )
 onOwnBroker('quietMs', ['bills gifts late'], 'gift', expectNoInvoice({ quietMs: 7_000 }))
-onOwnBroker('not.toReceiveRecord', ['bills gifts', 'bills gifts late'], 'gift', (broker) =>
+onOwnBroker('not.toReceiveRecord', ['bills gifts', 'bills gifts late', 'hangs'], 'gift', (broker) =>
   expect(broker).not.toReceiveRecord('invoices'),
 )
 

@@ -139,7 +139,10 @@ const FIELDS: Fields = {
   faults: about('Also removes the fault rules.', BOOLEAN),
   group: about('Matches requests that name this group.', TEXT),
   ignore: about('Groups and client ids that are not waited for. A * ends a prefix.', TEXTS),
-  isolationLevel: { enum: ['read_committed', 'read_uncommitted'], ...TEXT },
+  isolationLevel: about('Default: all records but those of open and aborted transactions.', {
+    enum: ['read_committed', 'read_uncommitted'],
+    ...TEXT,
+  }),
   keep: about('Topics that keep their records.', TEXTS),
   keySchema: anyOf(about('A subject.', TEXT), ref('Schema')),
   limit: about('The most records to read.', INTEGER),

@@ -4,6 +4,7 @@ import { topicIn } from '../../base/partition-key.ts'
 import { NotYet } from '../../env/until.ts'
 import { COMMITS_LATER, shortLine } from '../contract/failure-text.ts'
 import type { ClusterView } from '../view/cluster-view.ts'
+import { isUserTopic } from '../view/topics.ts'
 import type { KnownConsumers, KnownGroup } from './known-consumers.ts'
 
 export const SHOWN_LINES = 8
@@ -36,6 +37,17 @@ export function positionLines(view: ClusterView, known: KnownConsumers): string[
     return `${client} started behind the records of ${name}, at offset ${firstOffset}, and skips them. Await waitForConsumer(topic) before you write.`
   })
   return [...new Set(lines)].slice(0, SHOWN_LINES)
+}
+
+/** Returns a line for each partition in which an open transaction holds readers up. */
+export function transactionLines(view: ClusterView): string[] {
+  const partitions = view.running.flatMap(({ replicas }) => [...replicas.partitions()])
+  const lines = partitions.flatMap(({ isLeader, topic, index, log, highWatermark }) => {
+    const offset = isLeader ? log.lastStableOffset(highWatermark) : highWatermark
+    if (offset >= highWatermark || !isUserTopic(view.newest.config, topic)) return []
+    return `${topic}-${index} has an open transaction from offset ${offset}. Its records count only after its commit, and readers with read_committed wait behind it.`
+  })
+  return lines.slice(0, SHOWN_LINES)
 }
 
 export function clientText(clientId: string | null): string {

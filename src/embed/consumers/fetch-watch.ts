@@ -83,6 +83,7 @@ function noteFetch(
         if (position === undefined) continue
         position.errorCode = errorCode ?? ErrorCode.NONE
         if (!records?.length) continue
+        known.unread.delete(position.topic)
         client?.fetchedTo.set(position.name, highWatermark)
         noteFetched(known, position, highWatermark)
         if (position.hasGotRecords) continue
@@ -106,7 +107,7 @@ function noteFetched(known: KnownConsumers, position: FetchPosition, endOffset: 
     if (firstOffset < (group.startedAt.get(name) ?? 0)) group.startedAt.delete(name)
     if (!position.isOfGroup) continue
     const fetchesAfterHandler = owner.showsEndBy === 'commit and fetch'
-    const records = { topicId, firstOffset, endOffset, atMs: known.nowMs }
+    const records = { topicId, firstOffset, endOffset }
     group.noteDelivery(name, { position, clientId, fetchesAfterHandler, ...records })
   }
 }
@@ -122,8 +123,9 @@ function noteAcquired(
     for (const { partitionIndex = 0, acquiredRecords = [] } of partitions) {
       const { firstOffset } = acquiredRecords[0] ?? {}
       if (firstOffset === undefined) continue
+      known.unread.delete(topic)
       const endOffset = (acquiredRecords.at(-1)?.lastOffset ?? firstOffset) + 1
-      const records = { topicId, firstOffset, endOffset, atMs: known.nowMs }
+      const records = { topicId, firstOffset, endOffset }
       const delivery = { clientId: clientId ?? '', fetchesAfterHandler: false, ...records }
       known.groups.get(groupId)?.noteDelivery(partitionName(topic, partitionIndex), delivery)
     }

@@ -106,8 +106,6 @@ export interface Delivery {
   readonly clientId: string
   readonly firstOffset: number
   readonly endOffset: number
-  /** When it has got the last of them. */
-  readonly atMs: number
   /** True if its library fetches again only when the handler has ended. */
   readonly fetchesAfterHandler: boolean
   /** Where the last of them were fetched. A share group has no position. */
@@ -166,6 +164,8 @@ export class KnownConsumers {
   readonly fetchers = new Map<Caller, KnownFetcher>()
   /** The latest write to each topic. One of `produce` has no client id. */
   readonly writes = new NewestMap<{ clientId?: string; atMs: number }>(MAX_PARTITIONS)
+  /** The topics of which nobody has got a record since the test has last written to them. */
+  readonly unread = new NewestMap<true>(MAX_PARTITIONS)
   /** The warnings about the last reset, for the error of a wait. */
   readonly harmsOfReset = new Set<string>()
   /** When a consumer last got records of each topic, committed them, or seemed to end a handler. */
@@ -302,6 +302,7 @@ export class KnownConsumers {
       for (const name of names.keys()) if (isMeant(topicIn(name))) names.delete(name)
     }
     for (const topic of this.writes.keys()) if (isFinished(topic)) this.writes.delete(topic)
+    for (const topic of this.unread.keys()) if (isFinished(topic)) this.unread.delete(topic)
     for (const position of this.allPositions) position.hasWorked &&= !isFinished(position.topic)
     for (const { fetchedTo } of this.clients.values()) forget(fetchedTo, isFinished)
     for (const { startedAt, skipsWrites, delivered } of this.groups.values()) {

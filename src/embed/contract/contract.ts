@@ -495,7 +495,7 @@ export interface WaitForIdleOptions {
    * consumer that has stopped fetching.
    */
   readonly quietMs?: number
-  /** When unfinished work fails the wait, but not before `quietMs`. Default: 10,000 more than that. */
+  /** When unfinished work fails the wait, never before `quietMs`. Default: 10,000 more than that. */
   readonly timeoutMs?: number
 }
 

@@ -7,15 +7,25 @@ const SHOWN_CHARACTERS = 80
 /** A line of the error of `caughtUp`, on which `toHaveCaughtUp` waits longer. */
 export const COMMITS_LATER = 'librdkafka and the Java client commit only every 5 s by default'
 
+/** The last records that a wait has read, as lines, and the number of all. */
+export interface Tail {
+  readonly lines: readonly string[]
+  readonly count: number
+}
+
+export const NO_TAIL: Tail = { lines: [], count: 0 }
+
+export function tailAfter({ lines, count }: Tail, records: readonly StoredRecord[]): Tail {
+  const added = records.slice(-SHOWN_RECORDS).map(recordLine)
+  return { lines: [...lines, ...added].slice(-SHOWN_RECORDS), count: count + records.length }
+}
+
 /** Describes the last records of a topic, one per line, for the error of a wait. */
-export function tailText(records: readonly StoredRecord[]): string {
-  if (records.length === 0) return 'it is empty'
-  const shown = records.slice(-SHOWN_RECORDS)
+export function tailText({ lines, count }: Tail): string {
+  if (count === 0) return 'it is empty'
   const head =
-    shown.length < records.length
-      ? `its last ${shown.length} of ${records.length} records:`
-      : 'its records:'
-  return [head, ...shown.map(recordLine)].join('\n')
+    lines.length < count ? `its last ${lines.length} of ${count} records:` : 'its records:'
+  return [head, ...lines].join('\n')
 }
 
 export function recordLine(record: StoredRecord): string {

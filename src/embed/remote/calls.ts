@@ -75,7 +75,7 @@ function callsOf(kafka: EmbeddedKafka) {
     async 'probes.topic'(...given: Parameters<Probes['topic']>) {
       const state = orComplaint(await probes.topic(...given))
       if (typeof state === 'string') return state
-      return { records: sent(state.records), text: state.text() }
+      return { ...state, records: sent(state.records), text: state.text() }
     },
     'probes.group': async (...given: Parameters<Probes['group']>) =>
       orComplaint(await probes.group(...given)),

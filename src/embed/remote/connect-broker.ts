@@ -17,7 +17,7 @@ import {
 } from '../options/signatures.ts'
 import { bytesOf, withPlainDataEncoded } from '../records/new-records.ts'
 import { DecodedRecord } from '../records/stored-record.ts'
-import { WAIT_FOR_REST, type WaitForRest } from '../waits/wait-for-rest.ts'
+import { WAIT_FOR_NO_RECORD, type WaitForNoRecord } from '../waits/idle-rule.ts'
 import { type Probes, Waits } from '../waits/waits.ts'
 import { AdminClient } from './admin-client.ts'
 import { OwnWorker } from './own-worker.ts'
@@ -105,7 +105,7 @@ function recordsOf(
   waits: Waits,
   worker: OwnWorker | undefined,
 ): Pick<Connected, 'clearRecords' | 'waitForIdle' | 'produce' | 'records' | 'get' | 'history'> &
-  Record<typeof WAIT_FOR_REST, WaitForRest> {
+  Record<typeof WAIT_FOR_NO_RECORD, WaitForNoRecord> {
   const keyOf = (key: unknown, options?: Api.GetOptions) =>
     options?.keySchema ? key : bytesOf(key)
   // Records are stored in the order of the calls, even if the test does not await them.
@@ -121,7 +121,7 @@ function recordsOf(
     },
     clearRecords: (options) => keptAlive(produced.then(() => waits.clearRecords(options))),
     waitForIdle: (options) => keptAlive(produced.then(() => waits.forIdle(options))),
-    [WAIT_FOR_REST]: (...given) => keptAlive(produced.then(() => waits.forRest(...given))),
+    [WAIT_FOR_NO_RECORD]: (...given) => keptAlive(produced.then(() => waits.forNoRecord(...given))),
     records: async (...given) => (await admin.call('records', ...given)).map(DecodedRecord.ofSent),
     async get(topic, key, options) {
       const record = await admin.call('get', topic, keyOf(key, options), options)
@@ -139,11 +139,11 @@ function probesOf(admin: AdminClient, worker: OwnWorker | undefined): Probes {
     async topic(...given) {
       const state = orNotYet(await admin.call('probes.topic', ...given))
       if (state instanceof NotYet) return state
-      return { records: state.records.map(DecodedRecord.ofSent), text: () => state.text }
+      return { ...state, records: state.records.map(DecodedRecord.ofSent), text: () => state.text }
     },
     group: async (...given) => orNotYet(await admin.call('probes.group', ...given)),
     consumer: async (...given) => orNotYet(await admin.call('probes.consumer', ...given)),
-    unrest: (options) => admin.call('probes.unrest', options),
+    unrest: (...given) => admin.call('probes.unrest', ...given),
     async clear(options) {
       const allowed = await worker?.requireAlone('clearRecords', options)
       return orNotYet(await admin.call('probes.clear', options, allowed))

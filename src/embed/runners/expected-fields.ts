@@ -16,9 +16,13 @@ import type { ExpectedRecord } from './expected-record.ts'
 const NAME = 'toReceiveRecord: the expected record'
 const MATCHER: Kind = { is: 'a matcher such as expect.any', accepts: isMatcher }
 const HEADER: Kind = {
-  is: 'a string, bytes, null or a matcher',
+  is: 'a string, bytes, null, a regular expression or a matcher',
   accepts: (value) =>
-    typeof value === 'string' || value === null || ArrayBuffer.isView(value) || isMatcher(value),
+    typeof value === 'string' ||
+    value === null ||
+    ArrayBuffer.isView(value) ||
+    classOf(value) === 'RegExp' ||
+    isMatcher(value),
 }
 
 const FIELDS: OptionKinds<ExpectedRecord> = {

@@ -12,6 +12,7 @@ export interface ExpectedRecord {
    * its bytes or its text, or a pattern for one.
    */
   readonly valueContaining?: unknown
-  readonly headers?: Readonly<Record<string, string>>
+  /** Some of the headers, each with its whole text or a pattern for a piece of it. */
+  readonly headers?: Readonly<Record<string, string | RegExp>>
   readonly partition?: number
 }

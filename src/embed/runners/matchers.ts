@@ -14,12 +14,12 @@ import {
   WAIT_FOR_IDLE,
   WAIT_FOR_RECORDS,
 } from '../options/signatures.ts'
-import { WAIT_FOR_REST, type WaitForRest } from '../waits/wait-for-rest.ts'
+import { WAIT_FOR_NO_RECORD, type WaitForNoRecord } from '../waits/idle-rule.ts'
 import type { Equals } from './differences.ts'
 import { requireComparable } from './expected-fields.ts'
 import type { ExpectedRecord } from './expected-record.ts'
 import { compareRecord, nearestText } from './record-comparison.ts'
-import { type TestContext, testTimeOf } from './test-time.ts'
+import { spareMsOf, type TestContext } from './test-time.ts'
 import { underWay } from './unawaited.ts'
 
 export type { ExpectedRecord }
@@ -33,9 +33,9 @@ export interface BrokerMatchers {
    * Passes if the topic contains such a committed record, or receives one within `timeoutMs`
    * (default: 4 s). The failure message shows the last records, and how the nearest one differs.
    *
-   * With `not`, it lets the application finish, as far as the test's time limit allows, and takes
-   * the options of `waitForIdle`. It fails for such a record, and for a consumer that has gone
-   * without finishing one. `timeoutMs` then says how long it looks, and with 0 it looks only once.
+   * With `not`, it waits by the rule of `waitForIdle`, and takes its options. It fails for such a
+   * record, and for work that is still unfinished near the test's time limit. `timeoutMs` then says
+   * how long it looks at least, and with 0 it only looks once for the record.
    */
   toReceiveRecord(
     topic: string,
@@ -103,28 +103,21 @@ const implementations: Implementations = {
       compareRecord(equals, record, expected).differences.length === 0
     const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, count = 1 } = options
     const reading = optionsIn(options, READ)
-    const within = (timeoutMs: number) =>
-      verdictOf(broker.waitForRecords(topic, { timeoutMs, count, where, ...reading }), this.isNot)
     const checkNot = async (): Promise<Verdict> => {
-      let pass = false
-      const isFound = async () => {
-        pass ||= (await within(0)).pass
-        return pass
-      }
-      const waitForRest: WaitForRest | undefined = Reflect.get(broker, WAIT_FOR_REST)
-      if (waitForRest === undefined || options.timeoutMs === 0)
-        pass = (await within(timeoutMs)).pass
-      else {
-        const time = testTimeOf(broker, this)
-        await waitForRest.call(broker, optionsIn(options, WAIT_FOR_IDLE), time, isFound)
-      }
+      const wanted = { count, where, ...reading }
+      const wait: WaitForNoRecord | undefined = Reflect.get(broker, WAIT_FOR_NO_RECORD)
+      const idle = optionsIn(options, WAIT_FOR_IDLE)
+      const found =
+        wait === undefined || options.timeoutMs === 0
+          ? await broker.waitForRecords(topic, { timeoutMs, ...wanted }).catch(noneAtTimeout)
+          : await wait.call(broker, topic, wanted, idle, spareMsOf(this))
       // This throws if the topic is missing or unreadable, where `not` would prove nothing.
       await broker.records(topic, { ...reading, limit: 0 })
-      const found = await broker.waitForRecords(topic, { count: 0, where, ...reading })
-      return { pass: pass || found.length >= count, message: () => foundText(topic, found) }
+      return { pass: found.length >= count, message: () => foundText(topic, found) }
     }
     const check = async (): Promise<Verdict> => {
-      const verdict = await within(timeoutMs)
+      const waiting = broker.waitForRecords(topic, { timeoutMs, count, where, ...reading })
+      const verdict = await verdictOf(waiting)
       if (verdict.pass) return verdict
       // An error here is ignored, since the verdict's message already gives its cause.
       const looking = broker.waitForRecords(topic, { count: 0, timeoutMs: 0, ...reading })
@@ -197,6 +190,11 @@ async function verdictOf(waiting: Promise<unknown>, isNot = false): Promise<Verd
   }
 }
 
+function noneAtTimeout(error: unknown): StoredRecord[] {
+  if (Object(error).code === 'ETIMEDOUT') return []
+  throw error
+}
+
 function optionsIn<Given extends object, Kinds extends object>(given: Given, kinds: Kinds) {
   const entries = Object.entries(given).filter(([name]) => name in kinds)
   // The cast is safe, since only these names are left.
@@ -204,6 +202,6 @@ function optionsIn<Given extends object, Kinds extends object>(given: Given, kin
 }
 
 function foundText(topic: string, [first]: readonly StoredRecord[]): string {
-  if (first === undefined) return `${topic} had such a record`
+  if (first === undefined) return `${topic} has at least 0 such records`
   return `${topic} has such a record at ${first.partition}@${first.offset}\n${recordLine(first)}`
 }

@@ -57,7 +57,11 @@ function compareHeaders(
     const values = headers
       .filter(({ key }) => key === name)
       .map(({ value }) => (Buffer.isBuffer(expected) ? value : (value?.toString() ?? null)))
-    const isFound = values.some((each) => equals(each, expected ?? null))
+    const isFound = values.some((each) =>
+      isPattern(expected)
+        ? hasMatch(each?.toString() ?? null, expected)
+        : equals(each, expected ?? null),
+    )
     comparison.note(isFound, { path: `headers.${name}`, actual: values.at(-1), expected })
   }
 }

@@ -44,8 +44,8 @@ import type { ClusterView } from '../view/cluster-view.ts'
 import { createGroup } from '../view/groups.ts'
 import { nodesInProcess } from '../view/nodes-in-process.ts'
 import { allServed, createTopics } from '../view/topics.ts'
+import { WAIT_FOR_NO_RECORD, type WaitForNoRecord } from '../waits/idle-rule.ts'
 import { ReadyConsumers } from '../waits/ready-consumers.ts'
-import { WAIT_FOR_REST, type WaitForRest } from '../waits/wait-for-rest.ts'
 import { type Probes, Waits } from '../waits/waits.ts'
 import { groupOffsets, setGroupOffsets } from './group-offsets.ts'
 import { fill } from './init-option.ts'
@@ -329,8 +329,8 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     return this.#waits.forFault(...given)
   }
 
-  [WAIT_FOR_REST](...given: Parameters<WaitForRest>): Promise<void> {
-    return this.#waits.forRest(...given)
+  [WAIT_FOR_NO_RECORD](...given: Parameters<WaitForNoRecord>): Promise<StoredRecord[]> {
+    return this.#waits.forNoRecord(...given)
   }
 
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void> {

@@ -11,7 +11,7 @@ import type {
   RecordPosition,
   StoredRecord,
 } from '../contract/contract.ts'
-import { tailText } from '../contract/failure-text.ts'
+import { NO_TAIL, tailAfter, tailText } from '../contract/failure-text.ts'
 import { refusal } from '../contract/refusal.ts'
 import { expiryText } from '../instruments/early-expiry.ts'
 import type { Instruments } from '../instruments/instruments.ts'
@@ -22,6 +22,7 @@ import { DecodedRecord } from '../records/stored-record.ts'
 import { TopicSchemas } from '../records/topic-schemas.ts'
 import type { ClusterView } from '../view/cluster-view.ts'
 import {
+  type Place,
   type Reading,
   type ReadRecords,
   type RecordFields,
@@ -29,10 +30,10 @@ import {
 } from '../view/record-reader.ts'
 import { createTopics } from '../view/topics.ts'
 import type { ReadyConsumers } from '../waits/ready-consumers.ts'
-import type { TopicState } from '../waits/waits.ts'
+import type { Bookmark, TopicState } from '../waits/topic-watch.ts'
 
 const HIDDEN =
-  "it also has open or aborted transactions; isolationLevel: 'read_uncommitted' shows their records"
+  "it also has aborted transactions; isolationLevel: 'read_uncommitted' shows their records"
 
 /** Implements the test API's methods that store and read records. */
 export class TopicRecords {
@@ -101,10 +102,18 @@ export class TopicRecords {
     if (mayCreate && !view.image.topicsByName.has(topic)) await createTopics(view, [topic])
     const { name } = view.topic(topic)
     if (options.waitForConsumers !== false) await this.#consumers.ofTopic(name)
-    const { writes, nowMs } = this.#instruments.consumers
+    const { writes, unread, nowMs } = this.#instruments.consumers
     writes.set(name, { atMs: nowMs })
+    // A consumer may get the records before the write has ended.
+    const isFirstUnread = records.length > 0 && !unread.has(name)
+    if (isFirstUnread) unread.set(name, true)
     this.#instruments.lateOutput.noteInput(name)
-    return new RecordWriter(view).write(view.topic(topic), encoded, this.#clock.now())
+    try {
+      return await new RecordWriter(view).write(view.topic(topic), encoded, this.#clock.now())
+    } catch (error) {
+      if (isFirstUnread) unread.delete(name)
+      throw error
+    }
   }
 
   async records(topic: string, options: ReadOptions): Promise<StoredRecord[]> {
@@ -132,29 +141,33 @@ export class TopicRecords {
     })
   }
 
-  async stateOf(topic: string, reading: Reading): Promise<TopicState | NotYet> {
+  async stateOf(topic: string, reading: Reading, from?: Bookmark): Promise<TopicState | NotYet> {
     const view = this.#view
     if (view.isStopped) return new NotYet('all nodes are stopped')
     if (!view.image.topicsByName.has(topic)) {
       const hint = () => (view.isStopped ? '' : view.nearestTopic(topic))
       return { records: [], text: () => `there is no such topic${hint()}` }
     }
-    const read = await this.#read(topic, reading)
+    const read = await this.#read(topic, reading, from?.places)
     if (read instanceof NotYet) return read
-    return { records: read.records, text: () => this.#state(topic, read) }
+    const { records, places, isContinued, unavailable } = read
+    const before = isContinued ? from : undefined
+    const tail = tailAfter(before?.tail ?? NO_TAIL, records)
+    const hidesAborted = read.hidesAborted || before?.hidesAborted === true
+    const text = () => {
+      const missing = unavailable.length === 0 ? [] : [unavailableText(topic, unavailable)]
+      const expiry = expiryText(view, topic, this.#clock.leadMs) ?? []
+      return [tailText(tail), hidesAborted ? HIDDEN : [], missing, expiry].flat().join('\n')
+    }
+    return { records, isContinued, bookmark: { places, tail, hidesAborted }, text }
   }
 
-  #state(
+  async #read(
     topic: string,
-    { records, unavailable, hidesTransactions }: ReadRecords<StoredRecord>,
-  ): string {
-    const missing = unavailable.length === 0 ? [] : [unavailableText(topic, unavailable)]
-    const expiry = expiryText(this.#view, topic, this.#clock.leadMs) ?? []
-    return [tailText(records), hidesTransactions ? HIDDEN : [], missing, expiry].flat().join('\n')
-  }
-
-  async #read(topic: string, options: Reading): Promise<ReadRecords<StoredRecord> | NotYet> {
-    const read = await this.#reader.read(topic, options)
+    options: Reading,
+    from?: readonly Place[],
+  ): Promise<ReadRecords<StoredRecord> | NotYet> {
+    const read = await this.#reader.read(topic, options, from)
     if (read instanceof NotYet) return read
     const records = await this.#decoded(read.records)
     return records instanceof NotYet ? records : { ...read, records }

@@ -124,7 +124,12 @@ export async function committedOffsets(groups: GroupCoordinator | undefined, gro
   return offsets && new Map(offsets)
 }
 
-/** The same for the start offsets of a share group (KIP-932). */
+/** Reports whether a group has no offset. kafkajs commits a negative number to say so. */
+export function neverCommits(committed: ReadonlyMap<string, number>): boolean {
+  return [...committed.values()].every((offset) => offset < 0)
+}
+
+/** Like `committedOffsets`, for the start offsets of a share group (KIP-932). */
 export async function startOffsets(groups: GroupCoordinator | undefined, groupId: string) {
   const topics = groups ? await unlessRefused(groups.shares.progress(groupId, undefined)) : []
   const offsets = topics?.flatMap(({ topicName, partitions }) =>
@@ -164,8 +169,7 @@ async function* lagIn(view: ClusterView, name: string, offsets: ReadonlyMap<stri
     const offset = offsets.get(partitionName(name, index)) ?? 0
     if (source === undefined || source instanceof NotYet) yield `${name}-${index} has no leader`
     else if (await new RecordReader(view).hasRecordFrom(source, offset)) {
-      const end = source.replica.log.lastStableOffset(source.endOffset)
-      yield `${name}-${index} at ${offset} of ${end}`
+      yield `${name}-${index} at ${offset} of ${source.endOffset}`
     }
   }
 }

@@ -8,6 +8,7 @@ import {
   baseOffsetOf,
   isControl,
   lastOffsetOf,
+  producerIdOf,
   recordTimestampOf,
   sizeOf,
 } from '../../records/batch.ts'
@@ -25,22 +26,44 @@ export interface ReadRecords<Record> {
   readonly records: Record[]
   /** The partitions that were left out, because their nodes are stopped. */
   readonly unavailable: readonly number[]
-  /** Whether records were left out because their transaction is open or aborted. */
-  readonly hidesTransactions: boolean
+  /** Whether records were left out because their transaction is aborted. */
+  readonly hidesAborted: boolean
+  /** Where the read has ended in each partition. */
+  readonly places: Place[]
+  /** True if the read went on from the given places. Otherwise it began at the start. */
+  readonly isContinued: boolean
 }
 
 export interface Reading {
   readonly partition?: number | undefined
   readonly limit?: number | undefined
-  /** 'past open transactions' reads all committed records, even those after an open transaction. */
-  readonly isolationLevel?: ReadOptions['isolationLevel'] | 'past open transactions'
+  /** The default reads all committed records, even those after an open transaction. */
+  readonly isolationLevel?: ReadOptions['isolationLevel']
+}
+
+/** Where a read has ended in a partition. */
+export interface Place {
+  /** Changes when records that were read may have gone from the log. */
+  readonly version: string
+  readonly offset: number
+  /** The transactions whose records were left out, since they were open. */
+  readonly open: readonly OpenTransaction[]
+}
+
+interface OpenTransaction {
+  readonly producerId: number
+  readonly firstOffset: number
 }
 
 interface Found {
   readonly records: RecordFields[]
-  hidesTransactions: boolean
+  hidesAborted: boolean
   heapBytes: number
 }
+
+/** A restore gives a partition another log, which may have other records at the same offsets. */
+const logNumbers = new WeakMap<object, number>()
+let lastLogNumber = 0
 
 /** Reads directly from the logs what a consumer would get, so that fault rules do not apply. */
 export class RecordReader {
@@ -50,41 +73,60 @@ export class RecordReader {
     this.#view = view
   }
 
-  /** Throws `KafkaError` with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
-  async read(name: string, options: Reading): Promise<ReadRecords<RecordFields> | NotYet> {
-    const { partition } = options
+  /**
+   * Reads a topic, or what it has gained since a read that ended at `from`. Throws `KafkaError` with
+   * UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist.
+   */
+  async read(
+    name: string,
+    options: Reading,
+    from: readonly Place[] = [],
+  ): Promise<ReadRecords<RecordFields> | NotYet> {
+    const { partition, limit = Number.POSITIVE_INFINITY } = options
     const topic = this.#view.topic(name)
-    const found: Found = { records: [], hidesTransactions: false, heapBytes: 0 }
+    const sources: Source[] = []
     const unavailable: number[] = []
     for (const index of partition === undefined ? topic.partitions.keys() : [Number(partition)]) {
       const source = this.#view.source(topic, index)
       if (source instanceof NotYet) return source
       if (source === undefined) unavailable.push(index)
-      else if (!(await this.#readPartition(source, 0, options, found))) {
-        return new NotYet(`${name}-${index} has changed while it was read`)
-      }
+      else sources.push(source)
     }
-    return { unavailable, ...found }
+    // A limit counts from the start of the topic.
+    const isContinued =
+      limit === Number.POSITIVE_INFINITY &&
+      from.length === sources.length &&
+      sources.every((source, at) => versionOf(source) === from[at]?.version)
+    const found: Found = { records: [], hidesAborted: false, heapBytes: 0 }
+    const places: Place[] = []
+    for (const [at, source] of sources.entries()) {
+      const before = (isContinued && from[at]) || { offset: 0, open: [] }
+      const place = await this.#readPartition(source, before, options, found)
+      if (place === undefined) {
+        return new NotYet(`${name}-${source.replica.index} has changed while it was read`)
+      }
+      places.push(place)
+    }
+    return { unavailable, places, isContinued, ...found }
   }
 
   /**
-   * Reports whether a consumer at this offset may receive a record. Transaction markers occupy
-   * offsets, but are not records.
+   * Reports whether there is a committed record at this offset or after it. Transaction markers
+   * occupy offsets, but are not records.
    */
-  async hasRecordFrom(source: Source, startOffset: number): Promise<boolean> {
-    const found: Found = { records: [], hidesTransactions: false, heapBytes: 0 }
-    const options = { isolationLevel: 'read_committed', limit: 1 } as const
-    const isRead = await this.#readPartition(source, startOffset, options, found)
-    return !isRead || found.records.length > 0
+  async hasRecordFrom(source: Source, offset: number): Promise<boolean> {
+    const found: Found = { records: [], hidesAborted: false, heapBytes: 0 }
+    const place = await this.#readPartition(source, { offset, open: [] }, { limit: 1 }, found)
+    return place === undefined || found.records.length > 0
   }
 
-  /** Adds a partition's records to `found`. Resolves to false if its log was closed or trimmed. */
+  /** Adds a partition's records to `found`. Resolves to undefined if its log was closed or trimmed. */
   async #readPartition(
     source: Source,
-    startOffset: number,
-    { isolationLevel = 'read_uncommitted', limit = Number.POSITIVE_INFINITY }: Reading,
+    before: Omit<Place, 'version'>,
+    { isolationLevel, limit = Number.POSITIVE_INFINITY }: Reading,
     found: Found,
-  ): Promise<boolean> {
+  ): Promise<Place | undefined> {
     const { replica, endOffset } = source
     const { log } = replica
     const { records } = found
@@ -92,7 +134,10 @@ export class RecordReader {
     const stableOffset = readCommitted ? log.lastStableOffset(endOffset) : endOffset
     const end = isolationLevel === 'read_committed' ? stableOffset : endOffset
     const open = stableOffset < end ? openTransactions(replica) : []
-    if (end < endOffset) found.hidesTransactions = true
+    const place = { version: versionOf(source), offset: Math.max(end, before.offset), open }
+    // The records of the transactions that have ended since are new too.
+    const ended = before.open.filter((it) => !open.some((o) => o.firstOffset === it.firstOffset))
+    const startOffset = Math.min(before.offset, ...ended.map((it) => it.firstOffset))
     try {
       for (let offset = Math.max(startOffset, log.logStartOffset); offset < end;) {
         if (records.length >= limit) break
@@ -102,10 +147,13 @@ export class RecordReader {
         for (let at = 0; at < bytes.length && records.length < limit; at += sizeOf(bytes, at)) {
           const batchStart = offset
           offset = lastOffsetOf(bytes, at) + 1
+          const holdsBatch = (it: OpenTransaction) =>
+            it.producerId === producerIdOf(bytes, at) && it.firstOffset < offset
           if (skip.leavesOut(bytes, at)) {
-            found.hidesTransactions ||= !isControl(bytes, at)
+            found.hidesAborted ||= !isControl(bytes, at) && !open.some(holdsBatch)
             continue
           }
+          if (offset <= before.offset && !ended.some(holdsBatch)) continue
           for (const record of this.#recordsOf(source, bytes, at)) {
             if (record.offset < batchStart || records.length >= limit) continue
             records.push(record)
@@ -118,10 +166,10 @@ export class RecordReader {
           )
         }
       }
-      return true
+      return place
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
-      if (replica.closed || error.code === ErrorCode.OFFSET_OUT_OF_RANGE) return false
+      if (replica.closed || error.code === ErrorCode.OFFSET_OUT_OF_RANGE) return undefined
       throw refusal(error.code, error.message)
     }
   }
@@ -155,7 +203,12 @@ async function readBatches(replica: WholeLog, offset: number, end: number, readC
   return { bytes, aborted }
 }
 
-function openTransactions(replica: Source['replica']) {
+function versionOf({ replica: { log, leaderEpoch } }: Source): string {
+  const number = logNumbers.getOrInsertComputed(log, () => ++lastLogNumber)
+  return `${number} ${leaderEpoch} ${log.logStartOffset}`
+}
+
+function openTransactions(replica: Source['replica']): OpenTransaction[] {
   return replica
     .producers()
     .map(({ producerId, transactionStartOffset: firstOffset }) => ({ producerId, firstOffset }))

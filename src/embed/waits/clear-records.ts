@@ -46,13 +46,14 @@ export async function clearIfIdle(
   if (added !== undefined) return notYet(`a write to ${added.replica.topic} is under way`)
   const work = new UnfinishedWork(view, instruments, sources, options, 'clearRecords')
   const unfinished = await work.describe()
-  const lines = unfinished.length > 0 ? unfinished : work.recentActivity(topics)
+  const { ofWriters, ofConsumers } = work.recentActivity(topics)
+  const lines = [unfinished, ofWriters, ofConsumers].find((it) => it.length > 0) ?? []
   if (lines.length > 0) return notYet(...[...lines, ...work.ofStreamsGroups].slice(0, SHOWN_LINES))
   const gone = await goneConsumers(view, instruments.consumers, filledIn(chosen), options)
   // A handler may have handed its work on to a service that was looked at before it.
   const handedOn = writeUnderWay(all)
   if (handedOn !== undefined) return notYet(handedOn)
-  for (const line of [...gone.map((it) => it.line), ...work.ofStreamsGroups].slice(0, SHOWN_LINES))
+  for (const line of [...gone, ...work.ofStreamsGroups].slice(0, SHOWN_LINES))
     warn(`clearRecords removes records, but ${line}`)
   const outcome = await orKafkaError(Promise.all(chosen.map(removeRecords)))
   if (outcome instanceof KafkaError) return notYet(`a replica has kept them: ${outcome.message}`)

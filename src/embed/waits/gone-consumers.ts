@@ -4,12 +4,11 @@ import { isIgnored, type KnownConsumers, type KnownGroup } from '../consumers/kn
 import type { WaitForIdleOptions } from '../contract/contract.ts'
 import { shortLine } from '../contract/failure-text.ts'
 import type { ClusterView, Source } from '../view/cluster-view.ts'
-import { committedOffsets, coordinatorOf, startOffsets } from '../view/groups.ts'
+import { committedOffsets, coordinatorOf, neverCommits, startOffsets } from '../view/groups.ts'
 import { RecordReader } from '../view/record-reader.ts'
-import type { GoneConsumer } from './unrest.ts'
 
 /**
- * Returns an entry for each partition of which a group has got a record that it will not finish: its
+ * Returns a line for each partition of which a group has got a record that it will not finish: its
  * members have gone, or have come back and started behind that record.
  */
 export async function goneConsumers(
@@ -17,8 +16,8 @@ export async function goneConsumers(
   known: KnownConsumers,
   sources: ReadonlyMap<string, Source>,
   { ignore, waitForCommits }: WaitForIdleOptions,
-): Promise<GoneConsumer[]> {
-  const found: GoneConsumer[] = []
+): Promise<string[]> {
+  const found: string[] = []
   for (const group of [...known.groups.values()]) {
     const { groupId, members, startedAt } = group
     const running = [...members].filter((it) => known.mayRun(it))
@@ -33,16 +32,16 @@ export async function goneConsumers(
     if (left.length === 0) continue
     const subject = `group ${shortLine(groupId)}`
     const finished = await finishedOffsets(view, group)
-    if (finished === undefined) found.push({ line: `${subject} has no coordinator` })
+    if (finished === undefined) found.push(`${subject} has no coordinator`)
     for (const { name, source, got } of finished ? left : []) {
+      const showsEnd = got.fetchesAfterHandler && got.position?.hasGotRecords === false
+      if (showsEnd && waitForCommits === undefined && finished && neverCommits(finished)) continue
       const { replica } = source
       const offset = Math.max(finished?.get(name) ?? 0, got.firstOffset, replica.log.logStartOffset)
       const endOffset = Math.min(got.endOffset, source.endOffset)
       if (!(await new RecordReader(view).hasRecordFrom({ replica, endOffset }, offset))) continue
-      const line = `a consumer of ${subject} has gone without finishing ${name}, at offset ${offset}. Its handler may have thrown. If the test means that, pass ${ignoreText(groupId)}.`
-      const hasHandled = got.fetchesAfterHandler && got.position?.hasGotRecords === false
       found.push(
-        group.type === 'streams' ? { line } : { line, hasHandled, agoMs: known.nowMs - got.atMs },
+        `a consumer of ${subject} has gone without finishing ${name}, at offset ${offset}. Its handler may have thrown. Only if the test means that, pass ${ignoreText(groupId)}.`,
       )
     }
   }

@@ -18,7 +18,7 @@ import type { ClearRecordsOptions } from '../contract/contract.ts'
 import { shortLine } from '../contract/failure-text.ts'
 import type { Instruments } from '../instruments/instruments.ts'
 import type { ClusterView, Source } from '../view/cluster-view.ts'
-import { committedOffsets, coordinatorOf } from '../view/groups.ts'
+import { committedOffsets, coordinatorOf, neverCommits } from '../view/groups.ts'
 import { RecordReader } from '../view/record-reader.ts'
 
 /** The time for a write that a handler has begun, and has not awaited. */
@@ -29,8 +29,6 @@ const LONG_QUIET_MS = 1_200
 const LINGER_OF_KAFKA_GO_MS = 1_000
 /** The consumer that restores state drops a changelog without a request, even with records in hand. */
 const RESTORER_OF_STREAMS = '-restore-consumer'
-const COMMITS_RARELY =
-  'If it commits rarely, raise timeoutMs. If it never commits, or not after a failure, pass waitForCommits: false.'
 /** The group of a webhook, whose name ends with a random id. */
 const WEBHOOK_GROUP = /^(ottla-webhook-.+)-[\da-f]{16}$/
 
@@ -128,14 +126,13 @@ export class UnfinishedWork {
         if (mustFetch && !isAtEnd()) doubts.push(`${stoppedText(subject, name)}. ${hint}`)
         continue
       }
-      const needsNoCommit =
-        !hasGotRecords ||
-        this.#options.waitForCommits === false ||
-        (showsEndBy === 'commit and fetch' && committed.size === 0)
+      // Most libraries fetch during a handler, so that only a commit shows its end.
+      const showsEnd = member?.showsEndBy === 'commit and fetch' && neverCommits(committed)
+      const needsNoCommit = !hasGotRecords || !(this.#options.waitForCommits ?? !showsEnd)
       if (!isAtEnd()) {
         lines.push(`${subject} has not finished ${placeText(name, offset, source)}. ${hint}`)
       } else if (!needsNoCommit) {
-        const option = group.isOfKafkaStreams ? STREAMS_COMMITS_LATER : COMMITS_RARELY
+        const option = group.isOfKafkaStreams ? STREAMS_COMMITS_LATER : uncommittedText(groupId)
         lines.push(`${subject} has not committed ${placeText(name, offset, source)}. ${option}`)
       }
     }
@@ -216,11 +213,18 @@ export class UnfinishedWork {
         return name === undefined || this.#isIgnored(name) ? [] : this.#ofShare(groups, groupId)
       })
       return [
-        ...open.map((it) => `the transaction of ${shortLine(it.transactionalId)} is open`),
+        ...open.flatMap(({ transactionalId }) => this.#ofTransaction(transactionalId)),
         ...(await Promise.all(webhooks)).flat(),
       ]
     })
     return (await Promise.all(ofNodes)).flat()
+  }
+
+  #ofTransaction(transactionalId: string): string[] {
+    const line = `the transaction of ${shortLine(transactionalId)} is open`
+    if (this.#isClearing) return [line]
+    if (this.#isIgnored(transactionalId)) return []
+    return [`${line}. Only if the test means that, pass ${ignoreText(transactionalId)}.`]
   }
 
   /**
@@ -260,28 +264,50 @@ export class UnfinishedWork {
   }
 
   /** Describes what has happened within the quiet time, which `describe` must have found before. */
-  recentActivity(cleared: ReadonlySet<string>): string[] {
+  recentActivity(counted: ReadonlySet<string>): { ofWriters: string[]; ofConsumers: string[] } {
     const { nowMs, writes, workedAtMs } = this.#known
     const { quietMs = this.#isClearing ? this.#quietMs : QUIET_MS, topics } = this.#options
     const remedy = this.#isClearing ? 'keep that topic' : 'name the others in the option topics'
     const sinceMs = nowMs - quietMs
-    const lines = [...writes].flatMap(([topic, { clientId, atMs }]) => {
-      if (atMs <= sinceMs || !cleared.has(topic)) return []
+    const ofWriters = [...writes].flatMap(([topic, { clientId, atMs }]) => {
+      if (atMs <= sinceMs || !counted.has(topic)) return []
       if (clientId === undefined) return this.#isClearing ? [] : `the test still writes to ${topic}`
       return `${clientText(clientId)} still writes to ${topic}; if it always does, ${remedy}`
     })
-    const isBusy = [...workedAtMs].some(
-      ([topic, atMs]) => atMs > sinceMs && (topics === undefined || cleared.has(topic)),
-    )
-    if (lines.length > 0 || !isBusy) return lines
+    const ofConsumers = [...workedAtMs].flatMap(([topic, atMs]) => {
+      if (atMs <= sinceMs || (topics !== undefined && !counted.has(topic))) return []
+      const readers = this.#readersOf(topic)
+      if (readers.length > 0 && readers.every(({ isIgnored }) => isIgnored)) return []
+      const reader = readers.find(({ isIgnored }) => !isIgnored)
+      const always = reader
+        ? ` If they never rest on purpose, pass ${ignoreText(reader.name)}.`
+        : ''
+      return `the consumers of ${topic} have not been quiet for ${quietMs} ms. If they are slow, raise timeoutMs.${always}`
+    })
+    return { ofWriters, ofConsumers }
+  }
+
+  /** Returns the groups that read a topic, and the clients that do so without a group. */
+  #readersOf(topic: string): { name: string; isIgnored: boolean }[] {
+    const { members, allPositions } = this.#known
+    const { ignore } = this.#options
     return [
-      `the consumers have not been quiet for ${quietMs} ms. Raise timeoutMs, or lower quietMs.`,
+      ...members
+        .filter((it) => it.topics.includes(topic))
+        .map((it) => ({ name: it.group.groupId, isIgnored: isIgnoredMember(it, ignore) })),
+      ...allPositions
+        .filter((it) => it.topic === topic && !it.isOfGroup)
+        .map(({ fetcher: { clientId: name } }) => ({ name, isIgnored: isIgnored(name, ignore) })),
     ]
   }
 }
 
 function stuckText(name: string): string {
-  return `If it is slow, raise timeoutMs. If it is paused, or fails again and again, pass ${ignoreText(name)}.`
+  return `Its handler may hang or throw. If it is only slow, raise timeoutMs. Only if the test has paused or broken it on purpose, pass ${ignoreText(name)}.`
+}
+
+function uncommittedText(groupId: string): string {
+  return `Its handler may hang or throw. If it is only slow or commits rarely, raise timeoutMs. Only if it is meant not to commit, pass ${ignoreText(groupId)}.`
 }
 
 function stoppedText(subject: string, name: string): string {

@@ -13,19 +13,12 @@ import type {
   WaitForRecordsOptions,
   WaitOptions,
 } from '../contract/contract.ts'
-import type { Reading } from '../view/record-reader.ts'
-import { idleIf, type Unrest } from './unrest.ts'
-import { type WaitForRest, waitForRest } from './wait-for-rest.ts'
-
-export interface TopicState {
-  readonly records: readonly StoredRecord[]
-  /** Describes the topic, for the error of a wait. */
-  readonly text: () => string
-}
+import { idleProbe, type Unrest, type WaitForNoRecord } from './idle-rule.ts'
+import { type TopicProbe, watchTopic } from './topic-watch.ts'
 
 /** What the waits ask a broker again and again, in this process or in another. */
 export interface Probes {
-  topic(topic: string, reading: Reading): Promise<TopicState | NotYet>
+  readonly topic: TopicProbe
   group(groupId: string, state: GroupState): Promise<GroupSnapshot | NotYet>
   caughtUp(groupId: string, topic: string | undefined): Promise<true | NotYet>
   consumer(
@@ -33,7 +26,8 @@ export interface Probes {
     partition: number | undefined,
     options?: WaitForConsumerOptions,
   ): Promise<true | NotYet>
-  unrest(options: WaitForIdleOptions): Promise<Unrest>
+  /** The test itself reads the topic `watched`, so no consumer has to. */
+  unrest(options: WaitForIdleOptions, watched?: string): Promise<Unrest>
   /** Removes the records, unless a client still has work to do, or one is outside `allowed`. */
   clear(options: ClearRecordsOptions, allowed?: readonly string[]): Promise<true | NotYet>
 }
@@ -56,18 +50,7 @@ export class Waits {
   }
 
   forRecords(topic: string, options: WaitForRecordsOptions = {}): Promise<StoredRecord[]> {
-    const { count = 1, where = () => true, timeoutMs } = options
-    const { partition, limit, isolationLevel = 'past open transactions' } = options
-    const lacking = (found: number, text: () => string) =>
-      new NotYet(() => `${found} of ${count} records arrived in ${topic}; ${text()}`)
-    return this.#until<StoredRecord[]>(timeoutMs, async () => {
-      const state = await this.#probes.topic(topic, { partition, limit, isolationLevel })
-      if (state instanceof NotYet) return lacking(0, state.complaint)
-      const found = state.records.filter((...given) =>
-        matches(Reflect.apply(where, undefined, given)),
-      )
-      return found.length >= count ? found : lacking(found.length, state.text)
-    })
+    return this.#until(options.timeoutMs, watchTopic(this.#probes.topic, topic, options))
   }
 
   forGroup(groupId: string, state: GroupState, options: WaitOptions = {}): Promise<GroupSnapshot> {
@@ -88,12 +71,22 @@ export class Waits {
   }
 
   async clearRecords(options: ClearRecordsOptions = {}): Promise<void> {
-    await this.#afterQuiet(options.quietMs ?? 0, options, () => this.#probes.clear(options))
+    const { quietMs = 0, timeoutMs = quietMs + DEFAULT_TIMEOUT_MS } = options
+    const probe = () => this.#probes.clear(options)
+    const startMs = this.#clock.monotonicMs()
+    // The probe looks back over the quiet time, so the first one follows the call by that much.
+    if (quietMs > 0) {
+      this.#running.set(probe, new NotYet(`it needs ${quietMs} ms of quiet`))
+      await pause(this.#clock, quietMs)
+    }
+    await this.#until(Math.max(timeoutMs, quietMs), probe, startMs)
   }
 
   async forIdle(options: WaitForIdleOptions = {}): Promise<void> {
-    const probe = async () => idleIf(await this.#probes.unrest(options))
-    await this.#afterQuiet(options.quietMs ?? QUIET_MS, options, probe)
+    const { quietMs = QUIET_MS, timeoutMs = quietMs + DEFAULT_TIMEOUT_MS } = options
+    const unrest = () => this.#probes.unrest(options)
+    const times = { lookMs: quietMs, quietMs, timeoutMs }
+    await this.#until(Number.POSITIVE_INFINITY, idleProbe(this.#clock, unrest, times))
   }
 
   readonly forFault: FaultWait['waitForFault'] = async (fault, { count = 1, timeoutMs } = {}) => {
@@ -103,18 +96,24 @@ export class Waits {
     })
   }
 
-  readonly forRest: WaitForRest = (...given) =>
-    waitForRest({ clock: this.#clock, unrest: this.#probes.unrest }, ...given)
-
-  /** A probe looks back over the quiet time, so the first one follows the call by that much. */
-  async #afterQuiet(quietMs: number, options: WaitOptions, probe: Probe<true>): Promise<void> {
-    const { timeoutMs = quietMs + DEFAULT_TIMEOUT_MS } = options
-    const startMs = this.#clock.monotonicMs()
-    if (quietMs > 0) {
-      this.#running.set(probe, new NotYet(`it needs ${quietMs} ms of quiet`))
-      await pause(this.#clock, quietMs)
-    }
-    await this.#until(Math.max(timeoutMs, quietMs), probe, startMs)
+  readonly forNoRecord: WaitForNoRecord = (topic, wanted, options, spareMs) => {
+    const { timeoutMs: lookMs = 0 } = options
+    const { quietMs = Math.min(lookMs || QUIET_MS, QUIET_MS) } = options
+    const timeoutMs = Math.max(lookMs, Math.min(spareMs, quietMs + DEFAULT_TIMEOUT_MS))
+    const isCut = timeoutMs < quietMs + DEFAULT_TIMEOUT_MS
+    const asked = quietMs === QUIET_MS ? options : { ...options, quietMs }
+    const unrest = () => this.#probes.unrest(asked, topic)
+    const times = { lookMs: Math.max(lookMs, quietMs), quietMs, timeoutMs, isCut }
+    const idle = idleProbe(this.#clock, unrest, times)
+    const look = watchTopic(this.#probes.topic, topic, wanted)
+    return this.#until<StoredRecord[]>(Number.POSITIVE_INFINITY, async () => {
+      // The topic is read last, so that it has all that the application wrote before it finished.
+      const [outcome] = await Promise.allSettled([idle()])
+      const found = await look()
+      if (!(found instanceof NotYet)) return found
+      if (outcome.status === 'rejected') throw outcome.reason
+      return outcome.value === true ? [] : outcome.value
+    })
   }
 
   async #until<Value>(
@@ -133,10 +132,4 @@ export class Waits {
       this.#running.delete(probe)
     }
   }
-}
-
-/** Turns the result of `where` into a boolean. Throws for a promise, which would count as true. */
-function matches(result: unknown): boolean {
-  if (typeof Object(result).then !== 'function') return Boolean(result)
-  throw new TypeError('waitForRecords: where must return true or false, not a Promise')
 }

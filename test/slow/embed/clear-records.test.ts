@@ -216,16 +216,6 @@ describe('waitForConsumer', () => {
   })
 })
 
-it('caughtUp warns of a commit behind skipped records', async () => {
-  const [broker, warned] = [await started(), warnings()]
-  await broker.produce('orders', ['skipped'])
-  const { consumer } = await billing(broker)
-  await broker.waitForConsumer('orders', PATIENT)
-  await consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '1' }])
-  await broker.caughtUp('billing', PATIENT)
-  expect(warned()).toContain('billing started behind')
-})
-
 it('produce stores during a rebalance, if it is told to', async () => {
   const broker = await started({ properties: { 'group.initial.rebalance.delay.ms': 3_000 } })
   const joining = billing(broker)

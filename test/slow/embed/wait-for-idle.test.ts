@@ -1,15 +1,18 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { OPEN_ADMIN_PORT } from '../../../src/embed/admin/open-admin-port.ts'
 import { connectBroker, startCluster } from '../../../src/embed/index.ts'
 import { matchers } from '../../../src/embed/runners/matchers.ts'
-import { testTimeOf } from '../../../src/embed/runners/test-time.ts'
+import { spareMsOf } from '../../../src/embed/runners/test-time.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { connected } from '../../connected.ts'
 import { ShareConsumer } from '../../share-consumer.ts'
 import {
   billing,
   clientOf,
+  failureOfNot,
   PATIENT,
   repeatedDuring,
   started,
@@ -97,34 +100,89 @@ describe('waitForIdle', () => {
     expect(warned()).toBe('')
   })
 
-  it('asks kafkajs for commits like any client, unless it is told not to', async () => {
+  it('takes a fetch of kafkajs for the end, if the group never commits', async () => {
     const broker = await started()
     const { consumer } = await billing(broker, { autoCommit: false })
     await broker.produce('orders', ['tea'])
-    await broker.waitForIdle({ waitForCommits: false, ...SOON })
-    await expect.poll(() => broker.waitForIdle(AT_ONCE).catch(String)).toContain('not committed')
+    await broker.waitForIdle(SOON)
+    const strict = () => broker.waitForIdle({ waitForCommits: true, ...AT_ONCE }).catch(String)
+    await expect.poll(strict).toContain('not committed')
     await consumer.disconnect()
+    await broker.waitForIdle(SOON)
+    expect(await strict()).toContain(GONE)
+  })
+
+  it('waits for the commit of a group that has committed before, and advises only ignore', async () => {
+    const broker = await started()
+    const { consumer } = await billing(broker, { autoCommit: false })
+    await broker.produce('orders', ['tea', 'gift'])
+    await consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '1' }])
+    const failure = () => broker.waitForIdle(AT_ONCE).catch(String)
+    await expect.poll(failure).toMatch(/not committed.*ignore: \["billing"\]/)
+    expect(await failure()).not.toContain('waitForCommits')
     await broker.waitForIdle({ waitForCommits: false, ...SOON })
   })
 
-  it("counts each write during the quiet time, also the test's own", async () => {
+  it('waits for a writer until its timeout, and then passes', async () => {
     const broker = await started({ topics })
     const producer = await connected(clientOf(broker).producer())
-    const waiting = broker.waitForIdle({ quietMs: 3_000, timeoutMs: 0 }).catch(String)
-    const failure = await repeatedDuring(waiting, async () => {
-      await producer.send({ topic: 'invoices', messages: [{ value: 'late' }] })
-      await broker.produce('orders', ['tea'])
-    })
-    expect(failure).toContain('kafkajs still writes to invoices')
-    expect(failure).toContain('the test still writes to orders')
+    const beat = () => producer.send({ topic: 'invoices', messages: [{ value: 'beat' }] })
+    await beat()
+    const patient = broker.waitForIdle({ quietMs: 2_000, ...PATIENT })
+    await repeatedDuring(broker.waitForIdle({ quietMs: 2_000, timeoutMs: 2_500 }), beat)
+    expect(broker.explain()).toContain('kafkajs still writes to invoices')
+    await patient
   })
 
-  it('warns once if nobody has got what the test has written', async () => {
-    const [broker, warned] = [await started(), warnings()]
+  it('fails for a consumer that never rests, unless it is ignored', async () => {
+    const broker = await started()
+    await billing(broker)
+    await broker.waitForConsumer('orders', PATIENT)
+    const beat = () => broker.produce('orders', ['beat']).then(() => sleep(200))
+    const waitFor = (ignore: string[]) =>
+      repeatedDuring(broker.waitForIdle({ quietMs: 2_000, timeoutMs: 0, ignore }), beat)
+    await expect(waitFor([])).rejects.toThrow('ignore: ["billing"]')
+    await waitFor(['billing'])
+  })
+
+  it('fails for each topic of which nobody has got what the test has written', async () => {
+    const broker = await started({ topics })
+    const { consumer } = await billing(broker)
     await broker.produce('orders', ['tea'])
-    for (const _ of [1, 2]) await broker.waitForIdle(SOON)
-    expect(warned().match(/no consumer has got/g)).toHaveLength(1)
+    await broker.produce('invoices', [])
+    await broker.waitForIdle(SOON)
+    await broker.produce('invoices', ['old'])
+    await expect(broker.waitForIdle(AT_ONCE)).rejects.toThrow(/written to invoices.*\["invoices"\]/)
+    await broker.waitForIdle({ ignore: ['invoices'], ...SOON })
+    await broker.waitForIdle({ topics: ['orders'], ...SOON })
+    expect(await failureOfNot(broker, 'invoices', { value: 'new' })).toBeUndefined()
+    await consumer.disconnect()
+    await broker.produce('orders', ['gift'])
+    const failure = () => failureOfNot(broker, 'invoices', { value: 'new' })
+    await expect.poll(failure).toContain('written to orders')
+    await broker.clearRecords(PATIENT)
+    await broker.waitForIdle(SOON)
     await expect(broker.waitForIdle({ topics: ['order'], ...SOON })).rejects.toThrow('did you mean')
+  })
+
+  it('fails for a group that has started behind the records of the test', async () => {
+    const broker = await started()
+    await broker.produce('orders', ['gift'])
+    await billing(broker)
+    await broker.waitForConsumer('orders', PATIENT)
+    const failure = () => broker.waitForIdle(AT_ONCE).catch(String)
+    await expect.poll(failure).toContain('no consumer has got')
+  })
+
+  it('counts a record that a webhook has got as read', async () => {
+    const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1')
+    onTestFinished(() => void server.close())
+    await once(server, 'listening')
+    const broker = await started({ http: true })
+    const url = `http://127.0.0.1:${Object(server.address()).port}`
+    await broker.subscriptions.create({ name: 'billing', topic: 'orders', url })
+    await broker.produce('orders', ['tea'])
+    await broker.waitForIdle(SOON)
   })
 })
 
@@ -138,26 +196,68 @@ it('clearRecords obeys a given quietMs from the call on', async () => {
   expect(await broker.records('invoices')).toHaveLength(1)
 })
 
-it('not.toReceiveRecord only warns of a transaction that stays open', async () => {
-  const [broker, warned] = [await started(), warnings()]
+it('both waits fail for a transaction that stays open, unless it is ignored', async () => {
+  const broker = await started()
   const producer = await connected(clientOf(broker).producer({ transactionalId: 'bank' }))
   const transaction = await producer.transaction()
   await transaction.send({ topic: 'orders', messages: [{ value: 'open' }] })
   await expect(broker.waitForIdle(AT_ONCE)).rejects.toThrow('transaction of bank is open')
-  await expect(broker).not.toReceiveRecord('orders', {}, { timeoutMs: 100 })
-  expect(warned()).toContain('has not finished:\nthe transaction of bank is open')
+  expect(await failureOfNot(broker, 'orders')).toMatch(/bank is open.*ignore: \["bank"\]/)
+  expect(await failureOfNot(broker, 'orders', {}, { ignore: ['bank'] })).toBeUndefined()
   await transaction.abort()
+})
+
+it('caughtUp waits for a record behind an open transaction, and says so', async () => {
+  const broker = await started()
+  await billing(broker)
+  await broker.produce('orders', ['tea'])
+  await broker.caughtUp('billing', PATIENT)
+  const producer = await connected(clientOf(broker).producer({ transactionalId: 'bank' }))
+  const transaction = await producer.transaction()
+  await transaction.send({ topic: 'orders', messages: [{ value: 'open' }] })
+  await broker.produce('orders', ['rum'])
+  await expect(broker.caughtUp('billing', { timeoutMs: 0 })).rejects.toThrow(
+    'orders-0 has an open transaction from offset 1',
+  )
+  await transaction.abort()
+  await broker.caughtUp('billing', PATIENT)
+})
+
+it('caughtUp fails for a group that has committed its start behind the records', async () => {
+  const broker = await started()
+  await broker.produce('orders', ['tea'])
+  const { consumer } = await billing(broker)
+  await broker.waitForConsumer('orders', PATIENT)
+  await consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '1' }])
+  await expect(broker.caughtUp('billing', { timeoutMs: 0 })).rejects.toThrow('and skips them')
+  await broker.produce('orders', ['rum'])
+  await broker.caughtUp('billing', PATIENT)
 })
 
 describe.each([
   ['startBroker', () => started({ topics })],
   ['connectBroker', remote],
 ])('not.toReceiveRecord of %s', (_, start) => {
-  it('fails for a consumer that has gone during the test', async () => {
+  it('fails for a consumer that has gone', async () => {
     const broker = await start()
     await crash(broker)
-    const looking = expect(broker).not.toReceiveRecord('invoices', {}, { timeoutMs: 100 })
-    await expect(looking).rejects.toThrow(GONE)
+    expect(await failureOfNot(broker, 'invoices')).toContain(GONE)
+  })
+
+  it('fails beside a handler that still works, and names its group and ignore', async () => {
+    const broker = await start()
+    const consumer = await connected(clientOf(broker).consumer({ groupId: 'billing' }))
+    const [begun, work] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    onTestFinished(() => work.resolve())
+    await consumer.subscribe({ topic: 'orders' })
+    await consumer.run({ eachMessage: () => Promise.all([begun.resolve(), work.promise]).then() })
+    await broker.waitForConsumer('orders', PATIENT)
+    await broker.produce('orders', ['gift'])
+    await begun.promise
+    expect(await failureOfNot(broker, 'invoices')).toMatch(
+      /group billing has not finished orders-0.*ignore: \["billing"\].*\nThe time limit of the test/,
+    )
+    expect(await failureOfNot(broker, 'invoices', {}, { ignore: ['billing'] })).toBeUndefined()
   })
 
   it('fails for a record that a handler sends after the quiet time', async () => {
@@ -176,44 +276,29 @@ describe.each([
     )
   })
 
-  it('is silent for an application that has finished, and warns of a heartbeat', async () => {
+  it('passes for an application that has finished, also beside a heartbeat', async () => {
     const [broker, warned] = [await start(), warnings()]
     await billing(broker, { maxWaitTimeInMs: 100 })
     await broker.produce('orders', ['gift'])
     await expect(broker).not.toReceiveRecord('invoices')
-    expect(warned()).toBe('')
-    const looking = expect(broker).not.toReceiveRecord('invoices', { value: 'bill' })
+    const looking = failureOfNot(broker, 'invoices', { value: 'bill' }, { quietMs: 500 })
     // A flood of records would keep the consumer in this process from fetching.
-    await repeatedDuring(looking, () => broker.produce('invoices', ['beat']).then(() => sleep(20)))
-    expect(warned()).toMatch(/passes after \d{4} ms, but .*\n.*still writes to invoices/)
+    const beat = () => broker.produce('invoices', ['beat']).then(() => sleep(20))
+    expect([await repeatedDuring(looking, beat), warned()]).toEqual([undefined, ''])
   })
 })
 
-it('not.toReceiveRecord warns if the time limit of its test leaves it little time', async () => {
-  const [broker, warned] = [await started(), warnings()]
-  const task = { timeout: 31_000, result: { startTime: Date.now() - 29_500 } }
-  await matchers.toReceiveRecord.call({ isNot: true, task }, broker, 'orders')
-  expect(warned()).toContain('near the time limit')
+it('not.toReceiveRecord takes its whole quiet time in a test that has none to spare', async () => {
+  const broker = await started()
+  const looking = failureOfNot(broker, 'orders', {}, { quietMs: undefined })
+  await expect.poll(() => broker.explain()).toContain('it needs 2000 ms of quiet')
+  await broker.produce('orders', ['late'])
+  expect(await looking).toContain('has such a record')
 })
 
-it('not.toReceiveRecord warns of a shortened look only if a client has just been active', async () => {
-  const [broker, warned] = [await started({ topics }), warnings()]
-  const look = () => {
-    const task = { timeout: 31_000, result: { startTime: Date.now() - 28_000 } }
-    return matchers.toReceiveRecord.call({ isNot: true, task }, broker, 'invoices')
-  }
-  await look()
-  expect(warned()).toBe('')
-  await broker.produce('orders', ['gift'])
-  await look()
-  expect(warned()).toContain('near the time limit')
-})
-
-describe('after a slow hook', () => {
-  beforeEach(() => sleep(3_000))
-
-  it('a test has its whole time limit', { timeout: 5_000 }, ({ task }) => {
-    const { usedMs, spareMs } = testTimeOf({}, { task })
-    expect([usedMs! > 2_900, spareMs > 2_000]).toEqual([true, true])
-  })
+it('the matcher leaves a test some of its time, whatever its hooks have taken', () => {
+  const spareAfter = (usedMs: number) =>
+    spareMsOf({ task: { timeout: 3_001_000, result: { startTime: Date.now() - usedMs } } })
+  const spare = [0, 1_500_000, 4_000_000].map((usedMs) => Math.round(spareAfter(usedMs) / 100_000))
+  expect(spare).toEqual([20, 10, 20])
 })

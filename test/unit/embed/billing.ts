@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util'
 import { Kafka, logLevel } from 'kafkajs'
 import { onTestFinished, vi } from 'vitest'
 import { startBroker } from '../../../src/embed/index.ts'
+import { matchers } from '../../../src/embed/runners/matchers.ts'
 import { connected } from '../../connected.ts'
 
 export const PATIENT = { timeoutMs: 30_000 }
@@ -29,6 +31,14 @@ export async function repeatedDuring<Result>(
   })
   while (!isOver) await step()
   return waiting
+}
+
+/** Runs `not.toReceiveRecord` in a test that has no time to spare. Resolves to its failure, if any. */
+export function failureOfNot(broker, topic: string, expected = {}, options = {}) {
+  const context = { isNot: true, equals: isDeepStrictEqual, task: { timeout: 1 } }
+  return matchers.toReceiveRecord
+    .call(context, broker, topic, expected, { quietMs: 0, ...options })
+    .then(({ pass, message }) => (pass ? message() : undefined), String)
 }
 
 export function clientOf({ brokers }, options = {}) {

@@ -37,6 +37,7 @@ describe('toReceiveRecord', () => {
     },
     { valueContaining: 'Oslo', headers: { from: expect.stringMatching(/^sh/) } },
     { valueContaining: /"n":\d/g },
+    { headers: { from: /^sh/g } },
     { key: new TextEncoder().encode('{"id":7}'), headers: { from: Buffer.from('shop') } },
     { headers: expect.objectContaining({ from: 'shop' }), partition: expect.any(Number) },
     { valueContaining: Buffer.from('Oslo'), key: expect.stringMatching(/"id":\d/) },
@@ -55,6 +56,8 @@ describe('toReceiveRecord', () => {
     { valueContaining: 'Rome' },
     { valueContaining: Buffer.from('Rome') },
     { headers: { to: 'shop' } },
+    { headers: { from: /^hop/ } },
+    { headers: { to: /.*/ } },
   ])('does not find %j', async (expected) => {
     await expect(broker).not.toReceiveRecord('orders', expected, { quietMs: 0 })
     expect(await failure('orders', expected)).toContain('The only record, 0@0, differs:')
@@ -82,11 +85,12 @@ describe('toReceiveRecord', () => {
 
   it('with not, watches for as long as it is told', async () => {
     await broker.createTopics(['late'])
-    await expect(broker).not.toReceiveRecord('late', {}, { timeoutMs: 1, quietMs: 0 })
+    const alone = { topics: ['late'], quietMs: 0 }
+    await expect(broker).not.toReceiveRecord('late', {}, { timeoutMs: 1, ...alone })
     const watching = expect(broker).not.toReceiveRecord('late', {}, { timeoutMs: 30_000, count: 2 })
     const failing = expect(watching).rejects.toThrow('has such a record at 0@0')
     await broker.produce('late', ['a'])
-    await expect(broker).not.toReceiveRecord('late', {}, { count: 2, quietMs: 0 })
+    await expect(broker).not.toReceiveRecord('late', {}, { count: 2, ...alone })
     await broker.produce('late', ['b'])
     await failing
   })
@@ -141,7 +145,7 @@ describe('toReceiveRecord', () => {
     await expect(broker).toReceiveRecord('typed', { key: 'ann', valueContaining: { n: 2 } })
     await expect(broker).toReceiveRecord('typed', { value: expect.stringContaining('tea') })
     const other = { value: expect.not.objectContaining({ n: 2 }) }
-    await expect(broker).not.toReceiveRecord('typed', other, { quietMs: 0 })
+    await expect(broker).not.toReceiveRecord('typed', other, AT_ONCE)
     expect(await failure('typed', { key: 'bob' })).toContain('0@0  "ann": {"sku":"tea","n":2}')
   })
 })
@@ -152,7 +156,7 @@ describe('toHaveCaughtUp', () => {
     await broker.produce('slow', ['b'])
     const kafka = new Kafka({ brokers: broker.brokers, logLevel: logLevel.NOTHING })
     const consumer = await connected(kafka.consumer({ groupId: 'both', maxWaitTimeInMs: 10 }))
-    await consumer.subscribe({ topics: ['quick', 'slow'] })
+    await consumer.subscribe({ topics: ['quick', 'slow'], fromBeginning: true })
     await consumer.run({ autoCommit: false, eachMessage: async () => {} })
     await consumer.commitOffsets([{ topic: 'quick', partition: 0, offset: '1' }])
     await expect(broker.caughtUp('both', AT_ONCE)).rejects.toThrow('slow-0 at 0 of 1')
@@ -167,7 +171,7 @@ it('no matcher passes with not where it could not look', async () => {
   await expect(expect(closed).not.toHaveCaughtUp('g')).rejects.toThrow('the broker is closed')
   await expect(expect(closed).not.toReceiveRecord('orders')).rejects.toThrow('the broker is closed')
   const misspelt = 'there is no topic order; did you mean orders?'
-  const looking = expect(broker).not.toReceiveRecord('order', {}, { quietMs: 0 })
+  const looking = expect(broker).not.toReceiveRecord('order', {}, { quietMs: 0, ignore: ['*'] })
   await expect(looking).rejects.toThrow(misspelt)
   await expect(expect(broker).not.toHaveCaughtUp('g', { topic: 'order' })).rejects.toThrow(misspelt)
 })

@@ -3,14 +3,11 @@ import { commitOffsets } from '../../../src/client/committed-offsets.ts'
 import { listOffsets, OffsetTime } from '../../../src/client/offsets.ts'
 import { KnownConsumers } from '../../../src/embed/consumers/known-consumers.ts'
 import { memberWatches } from '../../../src/embed/consumers/member-watch.ts'
-import { matchers } from '../../../src/embed/runners/matchers.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { apiDefinitions } from '../../api-definitions.ts'
 import { clusterClient } from '../../cluster-client.ts'
-import { PATIENT, repeatedDuring, started, warnings } from './billing.ts'
+import { failureOfNot, PATIENT, repeatedDuring, started, warnings } from './billing.ts'
 import { JOINS, memberOf } from './members.ts'
-
-expect.extend(matchers)
 
 const hasField = (message, name) => message.fields.some((field) => field.name === name)
 /** A member joins where it is told its id, and else has a heartbeat. */
@@ -86,9 +83,6 @@ it.each(['JoinGroup', 'StreamsGroupHeartbeat'])(
 )
 
 describe('a streams group that has not committed', () => {
-  const notReceive = (broker) => expect(broker).not.toReceiveRecord('orders', { value: 'x' }, SOON)
-  const SOON = { quietMs: 100 }
-
   it('gets a warning from clearRecords', async () => {
     const [{ broker }, warned] = [await streamsWithRecord('StreamsGroupHeartbeat'), warnings()]
     await broker.clearRecords({ quietMs: 0, ...PATIENT })
@@ -102,21 +96,17 @@ describe('a streams group that has not committed', () => {
     await expect(broker.clearRecords({ timeoutMs: 0 })).rejects.toThrow('quiet for 1200 ms')
   })
 
-  it('gets a warning from the matcher, which does not wait for it', async () => {
-    const [{ broker }, warned] = [await streamsWithRecord('StreamsGroupHeartbeat'), warnings()]
-    await notReceive(broker)
-    await expect.poll(warned).toMatch(/passes after \d+ ms, but .*\n.*commit.interval.ms/)
-    expect(warned()).not.toContain('time limit')
+  it('fails the matcher', async () => {
+    const { broker } = await streamsWithRecord('StreamsGroupHeartbeat')
+    expect(await failureOfNot(broker, 'orders', { value: 'x' })).toContain(REMEDY)
   })
 
-  it('fails only waitForIdle when it has gone', async () => {
+  it('fails both waits when it has gone', async () => {
     const { broker, coordinator, memberId } = await streamsWithRecord('StreamsGroupHeartbeat')
-    const warned = warnings()
     const leaving = { groupId: 'billing', memberId, memberEpoch: -1, endpointInformationEpoch: -1 }
     await coordinator.request('StreamsGroupHeartbeat', leaving)
     await expect(broker.waitForIdle(AT_ONCE)).rejects.toThrow('has gone without finishing')
-    await notReceive(broker)
-    await expect.poll(warned).toContain('has gone without finishing')
+    expect(await failureOfNot(broker, 'orders', { value: 'x' })).toContain('has gone without')
   })
 })
 

@@ -33,8 +33,11 @@ describe.each([startBroker, startCluster])('the waits and matchers of %o', (star
     expect(await texts({ count: 3 })).toEqual(['first', 'second', 'plain'])
     expect(await texts({ isolationLevel: 'read_committed' })).toEqual(['first'])
     expect(await texts(UNCOMMITTED)).toHaveLength(6)
-    expect(await broker.records('payments')).toHaveLength(6)
-    await expect(texts({ count: 4, timeoutMs: 0 })).rejects.toThrow('open or aborted transactions')
+    expect(await broker.records('payments')).toHaveLength(3)
+    expect(await broker.records('payments', UNCOMMITTED)).toHaveLength(6)
+    await expect(texts({ count: 4, timeoutMs: 0 })).rejects.toThrow(
+      /aborted transactions.*\npayments-0 has an open transaction from offset 4/,
+    )
     for (const value of ['aborted', 'aborted too', 'open']) {
       await expect(broker).not.toReceiveRecord('payments', { value }, { timeoutMs: 0 })
       await expect(broker).toReceiveRecord('payments', { value }, UNCOMMITTED)

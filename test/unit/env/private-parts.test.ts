@@ -8,7 +8,6 @@ import { cFunctions } from '../../../src/env/node/libc.ts'
 import { ADD_CALLBACK, GET_ISOLATE } from '../../../src/env/node/memory/heap-use.ts'
 import { detachHandle, NodeSocket } from '../../../src/env/node/net/network-socket.ts'
 import { systemCalls } from '../../../src/env/node/system-calls.ts'
-import { timerAgesMs } from '../../../src/env/node/timer-ages.ts'
 
 async function accepted(): Promise<net.Socket> {
   const server = net.createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1')
@@ -46,12 +45,6 @@ describe('Node has', () => {
   it('a context of a TLS server that can trust a partial chain', () => {
     const { context } = Reflect.get(tls.createServer(), '_sharedCreds')
     expect(context.setAllowPartialTrustChain).toBeTypeOf('function')
-  })
-
-  it('a list of the timers of one delay', () => {
-    const timer = setTimeout(() => {}, 54_321)
-    onTestFinished(() => clearTimeout(timer))
-    expect(timerAgesMs(54_321)).toHaveLength(1)
   })
 
   it.runIf(process.platform === 'linux')("system calls, and V8's functions for the heap", () => {
