@@ -72,8 +72,8 @@ export const valueChecks: Checks = {
 
   async 'a column of an unknown type fails the task before it has a slot'(pipeline) {
     await pipeline.sql(`create type pair as (a int, b text);
-      create table t (id int primary key, two pair, prices money[]);
-      insert into t values (1, (5, 'x'), '{2}')`)
+      create table t (id int primary key, two pair, names name[]);
+      insert into t values (1, (5, 'x'), '{a,b}')`)
     await fails(pipeline.start(), /type pair of the column public.t.two.*include.unknown.datatypes/)
     deepEqual(
       await pipeline.sql(`select from pg_replication_slots where database = current_database()`),
@@ -81,7 +81,7 @@ export const valueChecks: Checks = {
     )
     await pipeline.start({ 'include.unknown.datatypes': 'true' })
     await pipeline.catchUp()
-    deepEqual(Object.values(pipeline.events[0]?.after ?? {}).map(String), ['1', '(5,x)', '{$2.00}'])
+    deepEqual(Object.values(pipeline.events[0]?.after ?? {}).map(String), ['1', '(5,x)', 'a,b'])
   },
 
   async 'a column of an unknown type that is added later fails the task at its first change'(

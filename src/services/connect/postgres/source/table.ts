@@ -223,7 +223,7 @@ export class Table {
       if (!settings.refusesUnknownTypes) return []
       throw new ConnectError(
         `Events have no schema for the type ${column.type.name} of the column ${this.#nameOf(index)}. ` +
-          'To send the text of such columns as bytes, set include.unknown.datatypes=true. To leave ' +
+          'To send such columns, set include.unknown.datatypes=true. To leave ' +
           'them out, set it to false.',
       )
     }

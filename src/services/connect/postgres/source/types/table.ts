@@ -69,7 +69,7 @@ const MADE = new Map<string, Maker>([
   ['bytea', (_, settings) => binary(settings, (text) => Buffer.from(text.slice(2), 'hex'))],
 ])
 
-/** Debezium has no schema for arrays of these types, so they count as unknown. */
+/** Debezium leaves out arrays of these types. They are sent where unknown types are. */
 const NO_ARRAYS = new Set(['money', 'name', 'interval', 'varbit', 'xml', 'point', 'refcursor'])
 
 /** Returns the base type of a domain, through all levels, or else the type itself. */
@@ -89,7 +89,7 @@ export function columnTypeOf(
   const unknown = settings.hasUnknownTypes ? binary(settings, Buffer.from) : undefined
   const { item } = type
   if (item === undefined) return knownTypeOf(type, modifier, settings) ?? unknown
-  if (item.isBuiltIn && NO_ARRAYS.has(item.name)) return unknown
+  if (unknown === undefined && item.isBuiltIn && NO_ARRAYS.has(item.name)) return undefined
   const known = knownTypeOf(item, modifier, settings)
   if (known !== undefined) return arrayOf(known, item.labels === undefined, item.delimiter)
   return unknown && arrayOf(unknown, false, item.delimiter)
