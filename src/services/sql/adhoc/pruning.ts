@@ -94,9 +94,10 @@ class Analysis {
         const sides = node['class'] === 'COMPARISON' ? SIDES[String(node['type'])] : undefined
         if (sides === undefined) return EVERYTHING
         const [left, right] = [childOf(node, 'left'), childOf(node, 'right')]
+        const isStrict = String(node['type']).endsWith('THAN')
         return allOf([
-          await this.#compared(left, right, sides[0], sides[1]),
-          await this.#compared(right, left, sides[1], sides[0]),
+          await this.#compared(left, right, sides[0], sides[1], isStrict),
+          await this.#compared(right, left, sides[1], sides[0], isStrict),
         ])
       }
     }
@@ -120,6 +121,7 @@ class Analysis {
     constant: SyntaxNode | undefined,
     isLower: boolean,
     isUpper: boolean,
+    isStrict = false,
   ): Promise<Pruning> {
     const measure = input && this.#measureOf(input)
     if (!measure || constant === undefined || !this.#dependsOnlyOn(constant)) return EVERYTHING
@@ -128,9 +130,12 @@ class Analysis {
     // A truncated time is before the timestamp, and the clock moves on, so neither gives an end.
     const isRounded = measure === 'truncated' || measure === 'date'
     const hasEnd = isUpper && !isRounded && !nodesIn(constant).some(readsClock)
+    // `offset > 7` must not read that record, since it may be one that fails the statement.
+    const isWhole = childOf(constant, 'literal')?.['kind'] === 'INTEGER'
+    const step = Number(isStrict && isWhole && measure === 'offset')
     const [from, to] = [
-      isLower ? Math.floor(value) : -Infinity,
-      hasEnd ? Math.ceil(value) : Infinity,
+      isLower ? Math.floor(value) + step : -Infinity,
+      hasEnd ? Math.ceil(value) - step : Infinity,
     ]
     const bounds =
       measure === 'offset'
@@ -152,13 +157,14 @@ class Analysis {
     return name === 'date' ? name : undefined
   }
 
-  /** Returns the folded name of a node that is a column of the table. */
+  /** Returns the folded name of a node that is a column of the table. `_offset` is `offset`. */
   #columnOf(node: SyntaxNode | undefined): string | undefined {
     if (node?.['class'] !== 'COLUMN_REF') return undefined
     const { table, isAlone } = this.#condition
     const [first, second, third] = textsOf(node, 'column_names').map(foldName)
-    if (second === undefined) return isAlone ? first : undefined
-    return first === table && third === undefined ? second : undefined
+    const isQualified = first === table && third === undefined
+    const name = second === undefined ? isAlone && first : isQualified && second
+    return name ? name.replace(/^_(?=(partition|offset|timestamp)$)/, '') : undefined
   }
 
   #dependsOnlyOn(tree: SyntaxNode, column?: string): boolean {

@@ -13,7 +13,7 @@ import { tokensOf } from '../engine/tokens.ts'
 import { exactValue, typeText } from '../engine/values.ts'
 import { type SchemaFinder, schemasInCluster } from '../topics/schema-finder.ts'
 import { Statement } from './statement.ts'
-import { definesQuery, isQuery, refuseStatement } from './statement-tokens.ts'
+import { definesQuery, isQuery, namesIn, refuseStatement } from './statement-tokens.ts'
 import { type MayRead, TopicNames } from './topic-names.ts'
 import type { ReadProgress } from './topic-table.ts'
 
@@ -60,7 +60,8 @@ export class Session {
   readonly #options: SessionOptions
   readonly #schemas: SchemaFinder
   #mayHaveTables = false
-  #hasHiddenUses = false
+  /** The names in the views and macros that statements have defined. */
+  #hiddenNames = new Set<string>()
 
   private constructor(client: KafkaClient, database: Database, options: SessionOptions) {
     this.#client = client
@@ -90,10 +91,10 @@ export class Session {
       schemas: this.#permittedSchemas(),
       topics: new TopicNames(client, mayRead),
       ownTables: await this.#ownTables(),
-      hasHiddenUses: this.#hasHiddenUses,
+      hiddenNames: this.#hiddenNames,
     }
     this.#mayHaveTables ||= !isQuery(tokens)
-    this.#hasHiddenUses ||= definesQuery(tokens)
+    if (definesQuery(tokens)) this.#hiddenNames = this.#hiddenNames.union(namesIn(sql.text, tokens))
     const statement = new Statement(context, sql)
     let timer: Timer | undefined
     const interrupt = () => {

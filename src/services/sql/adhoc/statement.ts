@@ -5,6 +5,8 @@ import type { Edit, SqlText } from '../engine/sql-text.ts'
 import { parseQuery, printQuery, type SyntaxNode } from '../engine/syntax-tree.ts'
 import { isOneOf, tokensOf } from '../engine/tokens.ts'
 import { anyOf, EVERYTHING, type Pruning } from './bounds.ts'
+import { type ColumnUses, columnUsesIn } from './column-uses.ts'
+import { parquetCopyIn } from './exact-parquet.ts'
 import { DIVIDES, inexactDivisionIn } from './inexact-division.ts'
 import { pruningOf } from './pruning.ts'
 import {
@@ -32,8 +34,8 @@ export interface StatementContext extends TableContext {
   readonly topics: TopicNames
   /** The folded names of the user's own tables and views, which hide topics. */
   readonly ownTables: ReadonlySet<string>
-  /** Whether views or macros may read topics that the statement does not show. */
-  readonly hasHiddenUses: boolean
+  /** The folded words of the views and macros, which may read topics that a statement hides. */
+  readonly hiddenNames: ReadonlySet<string>
 }
 
 /** In `address.city`, DuckDB takes the first name for that of a table. */
@@ -50,6 +52,8 @@ export class Statement {
   readonly #named = new Map<string, string | undefined>()
   readonly #tables = new Map<string, { table: TopicTable; plan: TablePlan }>()
   #inexact: string | undefined
+  /** How the statement uses columns. It is undefined if it has no tree. */
+  #uses: ColumnUses | undefined
 
   constructor(context: StatementContext, sql: SqlText) {
     this.#context = context
@@ -87,7 +91,8 @@ export class Statement {
       if (table.isPruned && (table.hasEmptyObjectIn(dereferenced) || isIncomplete())) {
         table = await this.#load({ ...plan, pruning: EVERYTHING })
       }
-      if (isIncomplete() && !this.#mayReadEnvelope) await this.#unwrap([plan.topic])
+      const needsPayload = isIncomplete() || table.namesPayloadField
+      if (needsPayload && !this.#mayReadEnvelope) await this.#unwrap([plan.topic])
     }
     const divides = tokensOf(this.#sql.text).some(({ text }) => DIVIDES.test(text))
     const query = divides
@@ -100,12 +105,22 @@ export class Statement {
         { start: end, end, text: `) TO ${quoteText(parquetFile)} (FORMAT parquet)` },
       ])
     }
+    const copy = parquetCopyIn(this.#sql)
     for (;;) {
       this.#context.signal?.throwIfAborted()
+      for (const { table } of this.#tables.values()) {
+        const fault = table.faultOf(this.#uses)
+        if (fault !== undefined) throw new SqlError(fault)
+      }
       if (query !== undefined && !(query instanceof SqlError)) {
         this.#inexact = await inexactDivisionIn(this.#context.database, query)
       }
       try {
+        if (copy !== undefined) {
+          // The position of an error is in the text that is running.
+          this.#sql = copy.describe
+          this.#sql = copy.exact(await this.#context.database.rows(this.#sql.text))
+        }
         return await this.#context.database.connection.stream(this.#sql.text)
       } catch (error) {
         const failure = duckDbFailure(error)
@@ -184,13 +199,14 @@ export class Statement {
 
   /** Plans the reading of each topic. All end offsets are taken before the first topic is read. */
   async #plans(): Promise<TablePlan[]> {
-    const { client, database, hasHiddenUses } = this.#context
+    const { client, database, hiddenNames } = this.#context
     if (this.#named.size === 0) return []
     // A syntax error is found before anything is read.
     const whole = await parseQuery(database, this.#sql)
     const inner = whole ?? (await this.#parsed(innerQuery(this.#sql)))
     const parsed = inner instanceof SqlError ? undefined : inner
-    const tree = parsed && !hasHiddenUses && showsAllTables(parsed) ? parsed : undefined
+    const tree = parsed && hiddenNames.size === 0 && showsAllTables(parsed) ? parsed : undefined
+    this.#uses = parsed && columnUsesIn(parsed)
     const tokens = tokensOf(this.#sql.text)
     const names = namesIn(this.#sql.text, tokens)
     const isOnlyDescribed = tree !== undefined && isOneOf(tokens[0], 'describe', 'desc')
@@ -239,8 +255,8 @@ export class Statement {
     const { database } = this.#context
     const limit = plainLimitOf(tree)
     if (limit === undefined) return undefined
-    const count = `SELECT count(*) FROM (${await printQuery(database, limit.probe)})`
-    return async () => {
+    return async (offsetName) => {
+      const count = `SELECT count(*) FROM (${await printQuery(database, limit.probe(offsetName))})`
       try {
         const [[rows] = []] = await database.rows(count)
         return Number(rows) >= limit.rows
@@ -261,7 +277,9 @@ export class Statement {
     this.#tables.set(plan.topic, { table, plan })
     try {
       await table.load()
-      return table
+      // The records were pruned by a column of their own, which has turned out to be a field.
+      const isMispruned = table.isPruned && table.columns.hasFieldForOwnName
+      return isMispruned ? await this.#load({ ...plan, pruning: EVERYTHING }) : table
     } catch (error) {
       const failure = duckDbFailure(error)
       if (failure === undefined) throw error
@@ -281,6 +299,10 @@ export class Statement {
     if (kind !== 'Binder') return false
     const all = [...this.#tables.values()]
     const column = (MISSING_COLUMN.exec(reason) ?? MISSING_IN_QUALIFY.exec(reason))?.[1]
+    for (const { table } of all) {
+      const ambiguity = column && table.columns.ambiguityOf(column)
+      if (ambiguity) throw this.#errorAt(failure, `${table.topic}: ${ambiguity}`)
+    }
     const topics = column === undefined ? [] : [...this.#tables.keys()]
     if (!this.#mayReadEnvelope && (await this.#unwrap(topics))) return true
     const pruned = all.filter(({ table }) => table.isPruned)
@@ -314,7 +336,10 @@ export class Statement {
       throw this.#errorAt(failure, reason)
     }
     if (this.#tables.has(topic)) return false
-    const needs = { names: namesIn(this.#sql.text, tokensOf(this.#sql.text)), needsAll: true }
+    const names = namesIn(this.#sql.text, tokensOf(this.#sql.text)).union(this.#context.hiddenNames)
+    const needs = { names, needsAll: true }
+    const uses = this.#uses
+    this.#uses = uses && { ...uses, named: uses.named.union(names) }
     const ranges = await rangesOf(client, topic)
     await this.#load({ topic, schema: undefined, ranges, needs, pruning: EVERYTHING })
     return true

@@ -75,10 +75,10 @@ export function usesUnnamedColumns(tree: SyntaxNode): boolean {
 export interface PlainLimit {
   readonly rows: number
   /**
-   * The query with the column `offset` added. It has the same number of rows, but fails if the
+   * Returns the query with a column added. It has the same number of rows, but fails if the
    * query has an aggregate, which the tree alone does not show.
    */
-  readonly probe: SyntaxNode
+  probe(column: string): SyntaxNode
 }
 
 export function plainLimitOf(tree: SyntaxNode): PlainLimit | undefined {
@@ -100,8 +100,10 @@ export function plainLimitOf(tree: SyntaxNode): PlainLimit | undefined {
         kind === 'WINDOW' || kind === 'SUBQUERY' || VOLATILE_FUNCTIONS.test(String(name)),
     )
   if (!isPlain) return undefined
-  const column = { class: 'COLUMN_REF', type: 'COLUMN_REF', column_names: ['offset'] }
-  const probe = { ...tree, select_list: [...childrenOf(tree, 'select_list'), column] }
+  const probe = (name: string) => {
+    const column = { class: 'COLUMN_REF', type: 'COLUMN_REF', column_names: [name] }
+    return { ...tree, select_list: [...childrenOf(tree, 'select_list'), column] }
+  }
   return { rows: Number(String(literal['text']).replaceAll('_', '')), probe }
 }
 

@@ -2,6 +2,7 @@
 
 import { foldName, quoteName, quoteText } from '../engine/quoting.ts'
 import { COLUMNS_HEADER } from '../topics/source-columns.ts'
+import type { ColumnUses } from './column-uses.ts'
 import { MAX_COLUMNS } from './json-scanner.ts'
 import type { Field } from './shape.ts'
 import {
@@ -11,6 +12,7 @@ import {
   RECORD_COLUMNS,
   type RecordCount,
   type TopicRows,
+  UNREADABLE,
 } from './topic-rows.ts'
 
 type Column = readonly [expression: string, name: string]
@@ -31,6 +33,10 @@ export class TopicColumns {
   readonly #needs: ColumnNeeds
   readonly #names = new Map<Field, string>()
   readonly #valueName: string
+  /** The name of each column of the record that no field has, such as `_timestamp`. */
+  readonly #ownNames = new Map<string, string>()
+  /** The names that are of a field and of a column of the record, each with the field's column. */
+  readonly #ambiguous = new Map<string, string>()
 
   constructor(rows: TopicRows, needs: ColumnNeeds) {
     this.#rows = rows
@@ -46,19 +52,61 @@ export class TopicColumns {
       return `${name}_${number}`
     }
     this.#valueName = alike.has('value') ? numbered('value') : 'value'
+    for (const name of RECORD_COLUMNS) {
+      let own = `_${name}`
+      while (alike.has(own)) own = `_${own}`
+      this.#ownNames.set(name, own)
+    }
     for (const [folded, group] of alike) {
       // The lower-case spelling keeps the name, whichever record came first.
       const inOrder = group.toSorted((left, right) => (left.name < right.name ? 1 : -1))
       for (const [index, field] of inOrder.entries()) {
         const name = columnName(field.name)
-        this.#names.set(field, index > 0 || reserved.has(folded) ? numbered(name) : name)
+        const column = index > 0 || reserved.has(folded) ? numbered(name) : name
+        this.#names.set(field, column)
+        if (index === 0 && reserved.has(folded)) this.#ambiguous.set(folded, column)
       }
     }
   }
 
   /** Whether there is a column with this folded name. */
   has(name: string): boolean {
-    return [...RECORD_COLUMNS, ...this.#names.values()].some((each) => foldName(each) === name)
+    const own = this.#recordColumns().map(([, each]) => each)
+    return [...own, ...this.#names.values()].some((each) => foldName(each) === name)
+  }
+
+  /** Returns the name under which a column of the record is always there. */
+  nameOf(column: (typeof RECORD_COLUMNS)[number]): string {
+    return this.#ambiguous.has(column) ? this.#ownNames.get(column)! : column
+  }
+
+  /** Whether a name such as `_timestamp` in the statement means a field, and not the record's. */
+  get hasFieldForOwnName(): boolean {
+    return [...this.#ownNames].some(
+      ([name, own]) => own !== `_${name}` && this.#needs.names.has(`_${name}`),
+    )
+  }
+
+  /** Says which two columns a name may mean, if it is that of a field and of the record's own. */
+  ambiguityOf(name: string): string | undefined {
+    const field = this.#ambiguous.get(foldName(name))
+    if (field === undefined) return undefined
+    const own = this.#ownNames.get(foldName(name))
+    return `${name} is ambiguous: write ${field} for the field of that name, or ${own} for the record's ${foldName(name)}`
+  }
+
+  /** Says why a statement would give a wrong result. `uses` is undefined if it has no tree. */
+  faultOf(uses: ColumnUses | undefined): string | undefined {
+    // DuckDB would take such a name for the column of another table.
+    for (const name of this.#ambiguous.keys())
+      if (uses?.unqualified.has(name)) return this.ambiguityOf(name)
+    for (const [{ name }, column] of this.#names) {
+      if (column === columnName(name) || this.#ambiguous.has(foldName(name))) continue
+      if (!uses?.written.has(name)) continue
+      const [other] = [...this.#names.values()].filter((each) => foldName(each) === foldName(name))
+      return `${name} is ambiguous: write ${column} for the field ${name}, or ${other} for the field ${other}`
+    }
+    return (uses && this.#textOrderIn(uses)) ?? this.#lackIn(uses?.named ?? this.#needs.names)
   }
 
   /** Returns the query that gives the topic's columns from `table`, which has the stored rows. */
@@ -105,7 +153,45 @@ export class TopicColumns {
       timestamp: `CASE WHEN "timestamp" BETWEEN 0 AND ${MAX_TIMESTAMP_MS} THEN make_timestamptz(1000 * "timestamp") END`,
       headers: fromJson(`'{' || "headers" || '}'`, 'MAP(VARCHAR, VARCHAR)'),
     }
-    return RECORD_COLUMNS.map((name) => [lists.has(name) ? expressions[name] : UNREAD, name])
+    const columns = RECORD_COLUMNS.flatMap((name): Column[] => {
+      const own = this.#ownNames.get(name)!
+      const names = new Set([this.nameOf(name), ...(this.#needs.names.has(own) ? [own] : [])])
+      return [...names].map((each) => [lists.has(name) ? expressions[name] : UNREAD, each])
+    })
+    return lists.has('unreadable')
+      ? [...columns, [`nullif("unreadable", '')`, UNREADABLE]]
+      : columns
+  }
+
+  /** Says which record lacks a field that the statement uses, unless that asks for such records. */
+  #lackIn(named: ReadonlySet<string>): string | undefined {
+    const { lists, undecoded, notJson, others, lacking } = this.#rows
+    const usesField = [...this.#names.values()].some((column) => named.has(foldName(column)))
+    if (lists.has('unreadable') || !usesField) return undefined
+    const advice = `WHERE ${UNREADABLE} IS NULL leaves such records out, and SELECT ${UNREADABLE}, ${this.#valueName} shows them`
+    const [fault] = [
+      ...counted(undecoded, 'a value that cannot be decoded', advice),
+      ...counted(notJson, 'a value that is not JSON', advice),
+      ...counted(others, 'a value that is not an object', advice),
+      ...counted(lacking, 'no value for a field', advice),
+    ]
+    return fault
+  }
+
+  /** Says which field the statement would sort as text, although it has numbers. */
+  #textOrderIn({ ordered }: ColumnUses): string | undefined {
+    const { scanner, payloads } = this.#rows
+    for (const name of payloads?.textDecimals ?? [])
+      if (ordered.has(foldName(name))) return `the field ${JSON.stringify(name)} ${TEXT_DECIMAL}`
+    for (const field of scanner.copied) {
+      for (const [path, types] of field.shape.conflicts(this.#names.get(field) ?? '')) {
+        if (!ordered.has(foldName(path)) && !ordered.has(foldName(path.split('.').at(-1)!)))
+          continue
+        const advice = `Order it as a number with ::DOUBLE, or as text with ->>'$'`
+        return `${path} has ${types.join(' and ')}, so its values have no order. ${advice}`
+      }
+    }
+    return undefined
   }
 
   /** Adds the struct `parsed` to the stored rows, with each copied field under its index. */
@@ -156,13 +242,19 @@ export class TopicColumns {
   #noticesOf(field: Field): string[] {
     const [name, column] = [JSON.stringify(field.name), this.#names.get(field) ?? '']
     const isKnown = this.#needs.names.has(foldName(column))
+    const folded = foldName(field.name)
+    const other = this.#ambiguous.has(folded)
+      ? `, and the record's ${folded} is ${this.#ownNames.get(folded)}`
+      : ''
     return [
-      ...(column === field.name || isKnown ? [] : [`the field ${name} is the column ${column}`]),
+      ...(column === field.name || isKnown
+        ? []
+        : [`the field ${name} is the column ${column}${other}`]),
       ...field.shape.conflicts(field.name).map(([path, types]) => {
         const own = path === field.name ? quoteName(column) : '…'
         const what = `the field ${JSON.stringify(path)} has ${types.join(' and ')}, so it is JSON`
         const advice = `(${own}->>'$') is its text, and try_cast(${own} AS DOUBLE) its number`
-        return `${what}: min, max, ORDER BY and GROUP BY compare it as text; ${advice}`
+        return `${what}: GROUP BY compares it as text; ${advice}`
       }),
     ]
   }

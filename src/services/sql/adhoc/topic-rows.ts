@@ -1,4 +1,6 @@
 import { isUtf8 } from 'node:buffer'
+import { escapeControls } from '../../../base/escape-controls.ts'
+import { isExactObject } from '../../../base/json/exact-json.ts'
 import { parseJsonString } from '../../../base/json/json.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { foldName, isQuotable } from '../engine/quoting.ts'
@@ -22,7 +24,9 @@ export interface ColumnNeeds {
 }
 
 export const RECORD_COLUMNS = ['key', 'partition', 'offset', 'timestamp', 'headers'] as const
-export type StoredName = (typeof RECORD_COLUMNS)[number] | 'value' | 'fields'
+export type StoredName = (typeof RECORD_COLUMNS)[number] | 'value' | 'fields' | 'unreadable'
+/** The column that says why a record lacks its fields. It is there if the statement names it. */
+export const UNREADABLE = '_unreadable'
 
 /** Counts the records with some property, and remembers where the first of them is. */
 export class RecordCount {
@@ -55,13 +59,20 @@ export class TopicRows {
   /** Records of the Postgres source with invented values, and those where these became NULL. */
   readonly standIns = new RecordCount()
   readonly unsent = new RecordCount()
+  /** The records that lack a value which the statement may use, since their source did. */
+  readonly lacking = new RecordCount()
   /** Whether a value was in Connect's envelope, and was not unwrapped. */
   hasEnvelope = false
+  /** The fields in the payload of the first such value. */
+  payloadFields: readonly string[] = []
   hasBinaryKey = false
   hasBinaryValue = false
   readonly #decoder: TopicDecoder
   readonly #envelopes = new EnvelopeReader()
   readonly #needsValueBesideField: boolean
+  readonly #names: ReadonlySet<string>
+  /** Why the record that is being added lacks fields, or an empty text. */
+  #problem = ''
   readonly #lists: { readonly fields: ByteList } & { [Name in StoredName]?: ByteList }
 
   constructor(decoder: TopicDecoder, { names, needsAll, unwraps }: ColumnNeeds) {
@@ -71,9 +82,13 @@ export class TopicRows {
     const stems = new Set([...names].flatMap((name) => [name, name.replace(/_\d+$/, '')]))
     const isNamed = (name: string) => stems.has(foldName(columnName(name)))
     const fields = new ByteList()
-    const others = ([...RECORD_COLUMNS, 'value'] as const)
-      .filter((name) => needsAll || isNamed(name))
-      .map((name) => [name, new ByteList()] as const)
+    const own = new Set([...names].map((name) => name.replace(/^_+/, '')))
+    const stored: StoredName[] = ([...RECORD_COLUMNS, 'value'] as const).filter(
+      (name) => needsAll || isNamed(name) || own.has(name),
+    )
+    if (names.has(UNREADABLE)) stored.push('unreadable')
+    const others = stored.map((name) => [name, new ByteList()] as const)
+    this.#names = names
     this.lists = new Map([['fields', fields], ...others])
     this.#lists = { fields, ...Object.fromEntries(others) }
     this.#needsValueBesideField = needsAll || [...names].some((name) => /^value_\d+$/.test(name))
@@ -96,8 +111,9 @@ export class TopicRows {
   }
 
   add(record: ReceivedRecord): void {
-    const { fields, key, partition, offset, timestamp, headers, value } = this.#lists
+    const { fields, key, partition, offset, timestamp, headers, value, unreadable } = this.#lists
     this.count++
+    this.#problem = ''
     const whole = this.#addFields(record)
     fields.add(SEPARATOR)
     if (value !== undefined) {
@@ -109,6 +125,8 @@ export class TopicRows {
     if (offset !== undefined) addNumber(offset, record.offset)
     if (timestamp !== undefined) addNumber(timestamp, record.timestampMs)
     if (headers !== undefined) this.#addHeaders(headers, record)
+    unreadable?.write(escapeControls(this.#problem))
+    unreadable?.add(SEPARATOR)
   }
 
   /** Scans the fields of a record. Returns its value, decoded to JSON if it has a schema. */
@@ -116,6 +134,7 @@ export class TopicRows {
     if (record.value === null) return null
     const decoded = this.#decode(record, record.value)
     if (decoded !== undefined && 'reason' in decoded) {
+      this.#problem = decoded.reason
       this.undecoded.add(record, decoded.reason)
       return record.value
     }
@@ -129,6 +148,7 @@ export class TopicRows {
     if (kind === 'object') this.objects++
     else if (kind === 'other') this.others.add(record)
     else this.notJson.add(record)
+    if (kind !== 'object') this.#problem = `its value is not ${kind ? 'an object' : 'JSON'}`
     return kind !== undefined && bytes[0] === 0xef ? bytes.subarray(3) : bytes
   }
 
@@ -136,14 +156,25 @@ export class TopicRows {
     const marked = record.headers.length > 0 ? sourceColumnsOf(record.headers) : undefined
     const isLacking = marked?.unchanged || marked?.unconverted
     const envelope = this.hasEnvelope ? undefined : this.#envelopes.read(value)
+    if (isLacking)
+      this.#noteLacking(record, [...(marked.unchanged ?? []), ...(marked.unconverted ?? [])])
     if (envelope !== undefined && this.payloads !== undefined) {
       if (isLacking) this.unsent.add(record)
       return this.payloads.decode(envelope, marked)
     }
     this.hasEnvelope ||= envelope !== undefined
+    if (isExactObject(envelope?.payload)) this.payloadFields = Object.keys(envelope.payload)
+    if (marked?.null) this.#noteLacking(record, [...marked.null])
     const isInvented = isLacking || marked?.null || marked?.beforeNull || marked?.beforeOnly
     if (isInvented) this.standIns.add(record)
     return this.#decoder.decode(value)
+  }
+
+  #noteLacking(record: ReceivedRecord, fields: readonly unknown[]): void {
+    const field = fields.map(String).find((name) => this.#names.has(foldName(name)))
+    if (field === undefined || this.#problem !== '') return
+    this.#problem = `its source has sent a stand-in for ${field}`
+    this.lacking.add(record, this.#problem)
   }
 
   #keyOf({ key }: ReceivedRecord): Buffer | null {

@@ -4,20 +4,19 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { type Assignment, Reader } from '../../../client/reader.ts'
-import {
-  describeUnreadable,
-  type ReceivedRecord,
-  type UnreadableBatch,
-} from '../../../client/received-records.ts'
+import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
 import { partitionKey } from '../../../client/topic-partition.ts'
+import { SqlError } from '../engine/sql-error.ts'
 
-export type Range = Required<Assignment>
+export interface Range extends Required<Assignment> {
+  /** Whether it ends at an open transaction, and the partition goes on after that. */
+  readonly isCutShort?: boolean
+}
 
 export interface ScanOptions {
   readonly signal: AbortSignal | undefined
   /** Both numbers count offsets, and some offsets have no record. */
   readonly onProgress?: (read: number, total: number) => void
-  readonly onNotice?: (text: string) => void
 }
 
 /** The size of one fetch, which may be many times as large when decompressed. */
@@ -34,43 +33,53 @@ export function sizeOf(ranges: readonly Range[]): number {
 /** Resolves to the range of committed offsets that each partition has at this moment. */
 export async function rangesOf(client: KafkaClient, topic: string): Promise<Range[]> {
   const { partitions } = await client.withRetries(() => Leaders.of(client, [topic]))
-  const offsetsAt = (time: number) =>
+  const offsetsAt = (time: number, isolation: Parameters<typeof listOffsets>[2]) =>
     listOffsets(
       client,
       partitions.map((each) => ({ time, ...each })),
-      'read_committed',
+      isolation,
     )
-  const [starts, ends] = await Promise.all([
-    offsetsAt(OffsetTime.earliest),
-    offsetsAt(OffsetTime.latest),
+  const [starts, highs] = await Promise.all([
+    offsetsAt(OffsetTime.earliest, 'read_committed'),
+    offsetsAt(OffsetTime.latest, 'read_uncommitted'),
   ])
+  const ends = await offsetsAt(OffsetTime.latest, 'read_committed')
   return partitions.map((each, at) => ({
     offset: starts[at]?.offset ?? 0,
     endOffset: ends[at]?.offset ?? 0,
+    isCutShort: (ends[at]?.offset ?? 0) < (highs[at]?.offset ?? 0),
     ...each,
   }))
 }
 
-/** Yields the committed records of the ranges, those of each partition in order. */
+/**
+ * Yields the committed records of the ranges, those of each partition in order. Throws `SqlError`
+ * rather than leave some out.
+ */
 export async function* scan(
   client: KafkaClient,
   ranges: readonly Range[],
-  { signal, onProgress, onNotice }: ScanOptions,
+  { signal, onProgress }: ScanOptions,
 ): AsyncGenerator<readonly ReceivedRecord[]> {
   if (ranges.length === 0) return
   const { clock } = client.world
-  const unreadable: { count: number; first?: UnreadableBatch } = { count: 0 }
+  let failure: SqlError | undefined
   const reader = new Reader(client, {
     isolation: 'read_committed',
     reset: 'earliest',
     maxBytes: MAX_BYTES,
     partBytes: PART_BYTES,
     onUnreadable: (batch) => {
-      unreadable.count += batch.lastOffset - batch.offset + 1
-      unreadable.first ??= batch
+      const advice = 'A condition on partition and offset reads the records before or after it'
+      failure ??= new SqlError(`${describeUnreadable(batch)}. ${advice}`)
     },
-    onReset: (position) =>
-      onNotice?.(`records of ${partitionKey(position)} were deleted before they could be read`),
+    // Before a partition's first record is read, a deletion only moves its start.
+    onReset: (position, offset) => {
+      const start = ranges.find(({ partition }) => partition === position.partition)?.offset
+      if (position.offset === start && offset > start) return
+      const what = `records of ${partitionKey(position)} were deleted while the statement read it`
+      failure ??= new SqlError(`${what}. Run it again, or leave the oldest out by their timestamp`)
+    },
   })
   const total = sizeOf(ranges)
   const reached = new Map(ranges.map(({ partition, offset }) => [partition, offset]))
@@ -80,6 +89,7 @@ export async function* scan(
     while (!reader.isAtEnd) {
       const records = await reader.next(TURN_MS)
       signal?.throwIfAborted()
+      if (failure !== undefined) throw failure
       const last = records.at(-1)
       if (last !== undefined) {
         read += last.offset + 1 - (reached.get(last.partition) ?? 0)
@@ -99,7 +109,5 @@ export async function* scan(
     }
   } finally {
     reader.close()
-    const { count, first } = unreadable
-    if (first) onNotice?.(`up to ${count} records are left out: ${describeUnreadable(first)}`)
   }
 }

@@ -1,16 +1,18 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
+import { partitionKey } from '../../../client/topic-partition.ts'
 import type { Database } from '../engine/database.ts'
-import { quoteName } from '../engine/quoting.ts'
+import { foldName, quoteName } from '../engine/quoting.ts'
 import { UNKNOWN } from '../topics/json-schema-values.ts'
 import type { SchemaFinder } from '../topics/schema-finder.ts'
 import { TopicDecoder } from '../topics/topic-decoder.ts'
 import { EVERYTHING, type Pruning } from './bounds.ts'
+import type { ColumnUses } from './column-uses.ts'
 import { pruneRanges } from './pruned-ranges.ts'
 import { TableNotices } from './table-notices.ts'
 import { TempTables } from './temp-tables.ts'
 import { TopicColumns } from './topic-columns.ts'
-import { type ColumnNeeds, TopicRows } from './topic-rows.ts'
+import { type ColumnNeeds, RECORD_COLUMNS, TopicRows } from './topic-rows.ts'
 import { type Range, scan, sizeOf } from './topic-scan.ts'
 
 export interface ReadProgress {
@@ -40,8 +42,11 @@ export interface TablePlan {
   readonly innerNames?: readonly string[] | undefined
   /** Whether only the columns are needed, and no rows. */
   readonly isOnlyDescribed?: boolean
-  /** Called now and then with the rows so far in the view. Reading stops if it resolves to true. */
-  readonly isEnough?: (() => Promise<boolean>) | undefined
+  /**
+   * Called now and then with the rows so far in the view, and the name of its column of offsets.
+   * Reading stops if it resolves to true.
+   */
+  readonly isEnough?: ((offsetName: string) => Promise<boolean>) | undefined
 }
 
 /** Rows are collected up to this size, since even a small INSERT takes some milliseconds. */
@@ -64,6 +69,8 @@ export class TopicTable {
   readonly #table: TableNotices
   readonly #view: string
   readonly #notices: string[] = []
+  /** Whether its records were read only to learn the columns. */
+  #isSample = false
   /** Whether the topic has a registered schema. It is undefined until that was looked up. */
   #hasSchema: boolean | undefined
 
@@ -79,12 +86,16 @@ export class TopicTable {
     this.#view = viewName(topic, schema)
   }
 
+  /** The columns of the records that were read so far. */
+  get columns(): TopicColumns {
+    return new TopicColumns(this.#rows, this.#plan.needs)
+  }
+
   get notices(): string[] {
-    const columns = new TopicColumns(this.#rows, this.#plan.needs)
     return [
       ...this.#notices,
       ...this.#table.addedColumns(this.#plan.needs),
-      ...columns.notices(this.topic),
+      ...this.columns.notices(this.topic),
     ]
   }
 
@@ -92,9 +103,22 @@ export class TopicTable {
     return this.#rows.hasEnvelope
   }
 
+  /** Whether the statement names a column of the record that a payload has as a field too. */
+  get namesPayloadField(): boolean {
+    const inPayload = new Set(this.#rows.payloadFields.map(foldName))
+    return RECORD_COLUMNS.some((name) => inPayload.has(name) && this.#plan.needs.names.has(name))
+  }
+
+  /** Says why a statement with these uses would give a wrong result. */
+  faultOf(uses: ColumnUses | undefined): string | undefined {
+    if (this.#plan.isOnlyDescribed || this.#isSample) return undefined
+    const fault = this.columns.faultOf(uses)
+    return fault && `${this.topic}: ${fault}`
+  }
+
   /** Whether one of these folded names is not among its columns. */
   lacksAny(names: readonly string[]): boolean {
-    const columns = new TopicColumns(this.#rows, this.#plan.needs)
+    const { columns } = this
     return names.some((name) => !columns.has(name))
   }
 
@@ -107,6 +131,10 @@ export class TopicTable {
     const { ranges, pruning, isEnough, isOnlyDescribed } = this.#plan
     const wanted = await pruneRanges(client, ranges, pruning, signal)
     this.isPruned = pruning !== EVERYTHING
+    for (const range of ranges.filter(({ isCutShort }) => isCutShort).slice(0, 1)) {
+      const place = `offset ${range.endOffset} of ${partitionKey(range)}`
+      this.#notices.push(`a transaction is open at ${place}, so the statement reads up to there`)
+    }
     const hasAll = await this.#read(
       isOnlyDescribed ? this.#newest(wanted) : wanted,
       pruning,
@@ -116,6 +144,7 @@ export class TopicTable {
       this.#notices.push(...(await this.#table.lostStart(client)))
     if (this.#rows.count === 0 && this.isPruned) {
       // Some records are read to learn the columns. The statement's WHERE leaves them out.
+      this.#isSample = true
       const others = ranges.filter(({ offset, endOffset }) => offset < endOffset)
       await this.#read(others.slice(0, 1), EVERYTHING, async () => true)
     }
@@ -159,13 +188,12 @@ export class TopicTable {
     for await (const records of scan(client, ranges, {
       signal,
       onProgress: (read, total) => onProgress?.({ topic, read, total }),
-      onNotice: (text) => this.#notices.push(text),
     })) {
       await this.#add(records, pruning)
       if (isEnough !== undefined && rows.count > GROWTH * askedAt) {
         askedAt = rows.count
         await this.#createView()
-        if (await isEnough()) return false
+        if (await isEnough(this.columns.nameOf('offset'))) return false
       }
     }
     return true
@@ -203,8 +231,8 @@ export class TopicTable {
     await this.#insert()
     const source = await this.#stored.source()
     if (this.#rows.count === 0) await this.#declareLatest()
-    const { schema, needs } = this.#plan
-    const select = new TopicColumns(this.#rows, needs).select(source)
+    const { schema } = this.#plan
+    const select = this.columns.select(source)
     const create = schema
       ? `CREATE SCHEMA IF NOT EXISTS memory.${quoteName(schema)}; CREATE OR REPLACE`
       : 'CREATE OR REPLACE TEMP'

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { Asking } from './asking.ts'
 
 const sql = new Asking()
-const FIELDS = '* exclude (key, partition, offset, timestamp, headers)'
+const FIELDS = `columns(lambda c: c not in ('key', 'partition', 'offset', 'timestamp', '_timestamp', 'headers'))`
 
 let topics = 0
 async function fieldsOf(...values: (string | Buffer | null)[]) {
@@ -204,8 +204,9 @@ describe('with a schema', () => {
     ])
 
     await broker.produce('avro', [Buffer.of(0, 0, 0, 0, 99, 1), Buffer.of(0, 0, 0, 0, 2, 1)])
-    const counted = await sql.ask('select count(*), count(n) from avro')
-    expect(counted.rows).toEqual([[4, 2]])
+    await expect(sql.ask('select count(n) from avro')).rejects.toThrow('no schema has the id 99')
+    const counted = await sql.ask('select count(_unreadable), count(n) from avro')
+    expect(counted.rows).toEqual([[2, 2]])
     expect(counted.notices).toEqual([expect.stringMatching(/2 records.*no schema has the id 99/)])
   })
 
