@@ -80,7 +80,7 @@ async function dropSummed(scene: Scene): Promise<Mending> {
   const { name, topic } = scene
   const summing = (column: string) => `
     CREATE TABLE t (id INT PRIMARY KEY NOT ENFORCED, ${column} INT)
-    WITH ('topic' = '${topic}', 'format' = 'debezium-json');
+    WITH ('topic' = '${topic}', 'format' = 'debezium-json', 'debezium-json.ignore-parse-errors' = 'true');
     CREATE TABLE ${name} (odd INT PRIMARY KEY NOT ENFORCED, total BIGINT);
     INSERT INTO ${name} SELECT MOD(id, 2), SUM(${column}) FROM t GROUP BY MOD(id, 2)`
   const summed = (column: string) =>
@@ -106,7 +106,8 @@ async function beginLate(scene: Scene): Promise<Mending> {
   await scene.startSource({ 'topic.creation.default.cleanup.policy': undefined })
   await becomes(async () => (await scene.valuesIn(topic)).length, 2)
   await scene.shell(`ottla topic trim ${topic} --before 1`)
-  await scene.startQuery(`CREATE TABLE t (id INT PRIMARY KEY NOT ENFORCED)
+  await scene.startQuery(`SET 'ottla.fail-on-data-loss' = 'false';
+    CREATE TABLE t (id INT PRIMARY KEY NOT ENFORCED)
     WITH ('topic' = '${topic}', 'format' = 'debezium-json');
     CREATE TABLE ${name} (id INT PRIMARY KEY NOT ENFORCED); INSERT INTO ${name} SELECT id FROM t`)
   const verify = () => becomes(() => scene.valuesIn(name), ['{"id":2}'])

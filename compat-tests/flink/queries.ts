@@ -153,7 +153,7 @@ export function scriptOf(queries: readonly Query[], output: string, isBounded: b
     (name) => `CREATE TABLE ${name} (
       id BIGINT, card STRING, amount DECIMAL(10, 2), items INT, shop ROW<name STRING, floor INT>,
       ts TIMESTAMP(3), WATERMARK FOR ts AS ts - INTERVAL '${DELAY_SECONDS}' SECOND
-    ) WITH (${["'format' = 'json'", ...bounded]});`,
+    ) WITH (${["'format' = 'json'", `'json.ignore-parse-errors' = '${name === 'single'}'`, ...bounded]});`,
   )
   // On a busy machine, Flink must not take the topic for idle before it has read it.
   const options = ["'key.format' = 'raw'", "'scan.watermark.idle-timeout' = '10 min'", ...bounded]

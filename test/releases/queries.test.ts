@@ -109,7 +109,7 @@ it.each([
 
 it.each([
   ['format-14', [2], { late: 3, unreadable: 0 }],
-  ['format-15', [4, 1], { late: 0, unreadable: 1 }],
+  ['format-15', [4, 2], { late: 0, unreadable: 1 }],
   ['format-16', [4, 2], { late: 0, unreadable: 0 }],
 ])('a query of %s goes on after a fast clock', async (format, counts, skipped) => {
   const file = new URL(`${format}/query-times.json`, import.meta.url)

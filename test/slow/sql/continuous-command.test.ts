@@ -24,10 +24,16 @@ afterAll(async () => {
 })
 
 it('runs a file under its name, goes on there, and starts over with --reset', async () => {
-  const script = `CREATE TABLE orders (n INT) WITH ('scan.bounded.mode' = 'latest-offset');\r
+  const strict = `CREATE TABLE orders (n INT) WITH ('scan.bounded.mode' = 'latest-offset');\r
     INSERT INTO big SELECT n FROM orders WHERE n > 5;`
+  const failed = await run(strict)
+  expect(failed).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/offset 1 of orders-0.* oops/),
+  })
+  const script = `${/SET .*?;/.exec(failed.stderr)} ${strict}`
   const first = await run(Buffer.from(`\ufeff${script}`, 'utf16le'))
-  expect(first.stderr).toContain('query big starts; it writes to big\n')
+  expect(first.stderr).toContain('query big starts; it writes to big, orders-unreadable\n')
   expect(first.stderr).toContain('unreadable: offset 1 of orders-0: it is not a JSON object\n')
   expect(first.stderr).toMatch(/finished: 3 read, 1 written, 1 unreadable\n$/)
   expect((await run(script)).stderr).toContain('goes on after 3 records')

@@ -89,6 +89,10 @@ export class QueryError extends Error {
   override readonly name: string = 'QueryError'
 }
 
+/** The last sentence of an error about a table whose topic has lost records. */
+export const WITHOUT_ROWS =
+  "SET 'ottla.fail-on-data-loss' = 'false' goes on with the rows that there are"
+
 /** A query cannot go on from its stored state. The message offers a reset, and says what it loses. */
 export class StateError extends QueryError {
   constructor(message: string) {

@@ -72,7 +72,8 @@ export function isTextFormat(options: Options): boolean {
   return /^(json|csv)$/.test(formatOf(options).name)
 }
 
-export function forReading(given: Options, table: Table, warn: WarnAt): Options {
+/** `skips` is whether the script has a topic for unreadable records. */
+export function forReading(given: Options, table: Table, skips: boolean, warn: WarnAt): Options {
   const options = without(given, /^sink\./)
   const primaryKey = isChangelog(options) ? [] : table.primaryKey
   const key = options.get('key.fields')?.split(';') ?? primaryKey
@@ -92,7 +93,8 @@ export function forReading(given: Options, table: Table, warn: WarnAt): Options 
   // Flink would take the key's columns from the value, even if that lacks them.
   if (primaryKey.length > 0) fill(options, { 'value.fields-include': 'EXCEPT_KEY' })
   const format = formatOf(options)
-  if (isTextFormat(options)) fill(options, { [`${format.prefix}ignore-parse-errors`]: 'true' })
+  if (skips && isTextFormat(options))
+    fill(options, { [`${format.prefix}ignore-parse-errors`]: 'true' })
   const encoded = table.columns.find(
     (each) => each.kind === 'physical' && /^(decimal|date|time)/.test(each.type.kind),
   )

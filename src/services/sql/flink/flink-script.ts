@@ -221,6 +221,7 @@ class ScriptWriter {
         options: forReading(
           topicOptions(table, this.#connection, this.#warnAt),
           table,
+          this.#script.settings.some(({ key }) => key === 'ottla.unreadable.topic'),
           this.#warnAt,
         ),
         name: this.#claim(table.name),

@@ -19,7 +19,7 @@ import {
 } from './types.ts'
 import { cast, type Value } from './value.ts'
 
-/** After this time without records, a join assumes that a compacted topic is read to its end. */
+/** After this time without records, a look-up assumes that a compacted topic is read to its end. */
 const TABLE_IDLE = '5 s'
 
 export interface SourceRequest {
@@ -43,8 +43,8 @@ export interface SourceRequest {
 }
 
 /**
- * Declares a table to read. A view above it gives converted columns their names back, and drops
- * records without an event time, which would stop Flink's job.
+ * Declares a table to read. A view above it gives converted columns their names back. If
+ * unreadable records are skipped, it drops those without an event time, which would stop the job.
  */
 export class SourceTable {
   readonly statements: readonly string[]
@@ -74,7 +74,11 @@ export class SourceTable {
           (role === 'event_time' && !isHidden) || isNotNull(table, own),
       )
       .map(({ stored }) => `${flinkName(stored)} IS NOT NULL`)
-    const where = isKeyed || required.length === 0 ? '' : `\nWHERE ${required.join(' AND ')}`
+    const skips = /^true$/i.test(
+      options.get(`${formatOf(options).prefix}ignore-parse-errors`) ?? '',
+    )
+    const where =
+      isKeyed || !skips || required.length === 0 ? '' : `\nWHERE ${required.join(' AND ')}`
     const needsView = where !== '' || columns.some((column) => column.stored !== column.name)
     const own = flinkName(needsView ? recordsName : name)
     const definitions = block([...this.#definitions, ...keyDeclaration(table)])
@@ -177,7 +181,7 @@ export class SourceTable {
     const declared = this.#columns.find(({ role }) => role === 'event_time')
     if (declared === undefined && time === 'declared') return
     fill(options, { 'scan.watermark.emit.strategy': 'on-event' })
-    if (table.primaryKey.length > 0) fill(options, { 'scan.watermark.idle-timeout': TABLE_IDLE })
+    if (time === 'constant') fill(options, { 'scan.watermark.idle-timeout': TABLE_IDLE })
     if (declared !== undefined) {
       const [column, delayMs = 0] = [flinkName(declared.stored), table.watermark?.delayMs]
       const delay = delayMs === 0 ? '' : ` - ${flinkInterval(delayMs)}`

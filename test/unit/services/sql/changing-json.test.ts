@@ -3,7 +3,7 @@ import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Asking } from './adhoc/asking.ts'
 import { enveloped, event, ROW, SENT } from './connect-records.ts'
-import { BOUNDED, printed, store } from './continuous/with-query.ts'
+import { BOUNDED, printed, SKIPPING, store } from './continuous/with-query.ts'
 
 const sql = new Asking()
 
@@ -20,7 +20,10 @@ async function topicOf(...values: unknown[]): Promise<string> {
 
 async function continuous(columns: string, ...values: unknown[]) {
   const topic = await topicOf(...values)
-  return printed(sql.client, `CREATE TABLE ${topic} (${columns}) ${BOUNDED}; FROM ${topic}`)
+  return printed(
+    sql.client,
+    `${SKIPPING} CREATE TABLE ${topic} (${columns}) ${BOUNDED}; FROM ${topic}`,
+  )
 }
 
 const scalars = fc.oneof(
@@ -101,15 +104,18 @@ it.each([
   [TIMED, { v: 1_767_225_600 }, 'lastUnreadable', /v looks like seconds.*TO_TIMESTAMP_LTZ/],
   ['v ARRAY<DECIMAL(30, 2)>', { v: [1, 'x'] }, 'lastUnreadable', /v is not of/],
   ['`ä` ARRAY<INT>', '{"\\u00e4":5}', 'lastUnreadable', /ä is not of/],
-  ['v ROW<t TIMESTAMP>', { v: { t: 1_767_225_600 } }, 'warning', /looks like seconds/],
-  ['v TIMESTAMP', { v: 1_767_225_600_000_000 }, 'warning', /microseconds/],
-  ['v DATE', { v: '01/02/24' }, 'warning', /year/],
-  ['v ARRAY<INT>', { v: [2.5] }, 'warning', /fraction/],
-  ['v INT', { v: 1e-7 }, 'warning', /fraction/],
+  ['v ROW<t TIMESTAMP>', { v: { t: 1_767_225_600 } }, 'lastUnreadable', /looks like seconds/],
+  ['v TIMESTAMP', { v: 1_767_225_600_000_000 }, 'lastUnreadable', /microseconds/],
+  ['v DATE', { v: '01/02/24' }, 'lastUnreadable', /year/],
+  ['v ARRAY<INT>', { v: [2.5] }, 'lastUnreadable', /fraction/],
+  ['v INT', { v: 1e-7 }, 'lastUnreadable', /fraction/],
   ['v INT', { after: { v: 1 } }, 'warning', /no record has/],
-  ['v INT, userid INT', { v: 1, userId: 2 }, 'warning', /userid is NULL.*case/],
 ] as const)('(%s) tells of %j', async (columns, value, where, message) => {
   expect((await continuous(columns, value)).status[where]).toMatch(message)
+})
+
+it('a field whose name differs in case fails a query', async () => {
+  await expect(continuous('v INT, userid INT', { v: 1, userId: 2 })).rejects.toThrow(/userid.*case/)
 })
 
 it('usual records give no warning', async () => {
@@ -118,12 +124,17 @@ it('usual records give no warning', async () => {
   expect(status).toMatchObject({ written: 3, warning: undefined })
 })
 
-it('a note says that mixed types are compared as text, at any depth', async () => {
+it('mixed types have no order until they are cast, at any depth', async () => {
   const topic = await topicOf({ a: 9, o: { l: [9] } }, { a: '20', o: { l: ['20'] } })
-  expect((await sql.ask(`select max(a), max(o.l[1]) from ${topic}`)).notices).toEqual([
-    expect.stringMatching(/"a" has .* compare it as text/),
-    expect.stringMatching(/"o.l\[\]" has .* compare it as text/),
-  ])
+  const queries = [
+    'max(a) from T',
+    'max(o.l[1]) from T',
+    'a as b from T order by b',
+    'a from T order by 1',
+  ]
+  for (const query of queries)
+    await expect(sql.ask(`select ${query.replace('T', topic)}`)).rejects.toThrow('have no order')
+  expect(await sql.rows(`select a::DOUBLE as a from ${topic} order by a`)).toEqual([[9], [20]])
 })
 
 it.each([
@@ -159,7 +170,7 @@ it("ad hoc queries read the fields in Connect's envelope, or the envelope", asyn
   ])
   expect(
     await sql.ask(
-      'select note, price::DOUBLE, ratio, days, year(made), decode(data) from items where id = 1',
+      'select note, price::DOUBLE, ratio, days, year(made), decode(data) from items where _unreadable is null and id = 1',
     ),
   ).toMatchObject({
     rows: [[null, -26588.24, '1.234', ['2026-01-02', 'infinity'], 2026, 'hi']],
@@ -168,17 +179,22 @@ it("ad hoc queries read the fields in Connect's envelope, or the envelope", asyn
       expect.stringMatching(/"ratio" .* as text/),
     ],
   })
-  expect((await sql.ask('from items where id = 1 limit 1')).types).toMatchObject({
+  expect(
+    (await sql.ask('from items where id = 1 and _unreadable is null limit 1')).types,
+  ).toMatchObject({
     price: 'DECIMAL(38,2)',
   })
   expect(await sql.rows('select payload.price from items where offset = 1')).toEqual([['1234']])
   const whole = await sql.ask('from items')
   expect(Object.keys(whole.types).slice(0, 3)).toEqual(['schema', 'payload', 'key'])
   expect(whole.notices.join()).toMatch(/envelope.*placeholder/)
+  await expect(sql.ask('select after.note from events')).rejects.toThrow('stand-in for note')
   expect(
-    await sql.ask(`select before.id, before.price, after.note from events where op = 'u'`),
+    await sql.ask(
+      `select before.id, before.price, after.note, _unreadable from events where op = 'u'`,
+    ),
   ).toMatchObject({
-    rows: [[1, null, null]],
+    rows: [[1, null, null, expect.stringContaining('note')]],
     notices: [expect.stringMatching(/could not send/)],
   })
 })

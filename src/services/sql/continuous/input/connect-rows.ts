@@ -29,7 +29,7 @@ export function fieldType(type: ConnectType | undefined, name: string): ConnectT
 
 /** Converts the rows that Kafka Connect has written for one table to JSON for DuckDB. */
 export class ConnectRows {
-  /** The warnings about rows that were read, but may have a wrong value. None quotes a row. */
+  /** Why rows may have a wrong value, which only `ignore-parse-errors` allows. None quotes a row. */
   readonly warnings = new Map<string, 'wrong-values' | 'missing-column'>()
   /** The names of the columns that the queries depend on. */
   readonly used: ReadonlySet<string>

@@ -21,6 +21,8 @@ export class Feed implements TopicPartition {
   limit = Infinity
   /** For how long the partition is known to have had no new record. */
   quietMs = 0
+  /** Since when an open transaction at `stableOffset` has kept the later records from being read. */
+  blockedSinceMs: number | undefined
   #quietSinceMs: number | undefined
 
   constructor({ topic, partition }: TopicPartition, offset: number, endOffset = Infinity) {
@@ -59,8 +61,12 @@ export class Feed implements TopicPartition {
       this.batches.push(batch)
       this.queuedBytes += batch.length
     }
-    this.stableOffset = fetched.lastStableOffset
-    if (this.queuedBytes > before || this.fetchOffset < fetched.highWatermark) this.stir()
+    const { lastStableOffset, highWatermark } = fetched
+    const isBlocked = this.fetchOffset >= lastStableOffset && lastStableOffset < highWatermark
+    if (!isBlocked || lastStableOffset !== this.stableOffset) this.blockedSinceMs = undefined
+    if (isBlocked) this.blockedSinceMs ??= nowMs
+    this.stableOffset = lastStableOffset
+    if (this.queuedBytes > before || this.fetchOffset < highWatermark) this.stir()
     else {
       this.#quietSinceMs ??= nowMs
       this.quietMs = Math.max(0, sentMs - this.#quietSinceMs)

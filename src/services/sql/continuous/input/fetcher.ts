@@ -56,7 +56,7 @@ export class Fetcher {
   }
 
   get queuedBytes(): number {
-    return this.#feeds.reduce((sum, feed) => sum + feed.queuedBytes, 0)
+    return bytesIn(this.#feeds)
   }
 
   /** Whether a feed has records that do not wait. */
@@ -96,8 +96,15 @@ export class Fetcher {
       if (!this.#isLookingUp) void this.#lookUp()
       return
     }
-    if (this.queuedBytes >= this.#options.maxBytes) return
-    const isWanted = (feed: Feed) => !feed.isPaused && feed.queuedBytes < this.#partitionBytes
+    // Records that wait for a table must leave room for another stream, which may fill that table.
+    const { maxBytes } = this.#options
+    const isFull = this.queuedBytes >= maxBytes
+    const held = new Set(
+      this.#feeds.filter(({ isHeld }) => isFull && isHeld).map(({ topic }) => topic),
+    )
+    if (bytesIn(this.#feeds.filter(({ topic }) => !held.has(topic))) >= maxBytes) return
+    const isWanted = (feed: Feed) =>
+      !feed.isPaused && !held.has(feed.topic) && feed.queuedBytes < this.#partitionBytes
     this.#fetches.start(
       this.#byLeader(this.#leaders),
       (leader, feeds) => {
@@ -237,6 +244,10 @@ export async function* untilEnd(
   } finally {
     fetcher.close()
   }
+}
+
+function bytesIn(feeds: readonly Feed[]): number {
+  return feeds.reduce((sum, feed) => sum + feed.queuedBytes, 0)
 }
 
 function offsetSum(feeds: readonly Feed[]): number {

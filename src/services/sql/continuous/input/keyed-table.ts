@@ -5,7 +5,7 @@ import { keepAllRecords } from '../../../notices/notice.ts'
 import { cleanupOf, expires } from '../../../tables/cleanup.ts'
 import { KEEP_WHOLE, NEW_SNAPSHOT, TableReading } from '../../../tables/table-reading.ts'
 import { quoteName } from '../../engine/quoting.ts'
-import { QueryError } from '../contract.ts'
+import { QueryError, WITHOUT_ROWS } from '../contract.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { millisSql } from '../plan/json-fields.ts'
 import type { Settings } from '../plan/settings.ts'
@@ -19,6 +19,7 @@ import { KEY_TEXT, KEYLESS_DELETE, type RecordParser } from './record-parser.ts'
 import type { LookupCheckpoint } from './stream-checkpoint.ts'
 import { TableWatermark } from './table-watermark.ts'
 import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
+import { refuseUnreadable } from './unreadable.ts'
 
 const ORDER = `${OWN_PREFIX}_order`
 const IS_DELETED = `${OWN_PREFIX}_is_deleted`
@@ -65,11 +66,14 @@ export class KeyedTable {
     source: Source,
     parser: RecordParser,
     versions: readonly string[],
-    { failsOnDataLoss, maxAheadMs }: Settings,
+    settings: Settings,
+    isBoundedRun: boolean,
   ) {
     const isAwaited = versions.length > 0 && source.table.end === undefined
-    this.watermark = isAwaited ? new TableWatermark(source.table, maxAheadMs) : undefined
-    this.#failsOnDataLoss = failsOnDataLoss
+    this.watermark = isAwaited
+      ? new TableWatermark(source.table, settings, isBoundedRun)
+      : undefined
+    this.#failsOnDataLoss = settings.failsOnDataLoss
     this.#reading = new TableReading(source.table.topic)
     this.table = source.table
     this.#workspace = workspace
@@ -146,7 +150,7 @@ export class KeyedTable {
   /**
    * Reads the topic to its end. Versions that ended before `keptFromMs` may be forgotten.
    * `unreadable` gets each batch, with those of its problems that are new. Rejects with
-   * `QueryError` if retention has removed rows that the query had, or changes that it has not read.
+   * `QueryError` at an unreadable record, and if retention has removed rows or changes.
    */
   async catchUp(
     client: KafkaClient,
@@ -180,6 +184,7 @@ export class KeyedTable {
         const { partition = 0, offset = 0 } = batch.records[index] ?? {}
         if (offset < (this.#counted[partition] ?? 0)) batch.problems.delete(index)
       }
+      refuseUnreadable(this.table, batch)
       await unreadable(batch)
       if (this.#changes > Math.max(MERGED_ROWS, this.rowCount)) await this.#merge(keptFromMs)
     }
@@ -188,12 +193,12 @@ export class KeyedTable {
     this.#counted = this.#offsets.map((offset, at) => Math.max(offset, this.#counted[at] ?? 0))
     this.#reading.hasCaughtUp = true
     this.watermark?.noteEnd(ends.length, nowMs, monotonicMs)
-    const [gap] = gaps
-    if (gap === undefined || this.#reading.isWhole || !this.#failsOnDataLoss) return
+    const [[gap], [loss]] = [gaps, this.#reading.findings()]
+    if (loss === undefined || !this.#failsOnDataLoss) return
+    if (gap === undefined) throw new QueryError(`${loss.text}. ${WITHOUT_ROWS}`)
     const [partition, startOffset] = gap
     const reason = `the look-up needs ${partitionKey({ topic, partition })} from offset ${needed[partition]}, but retention has removed all before ${startOffset}`
-    const otherwise = "Or SET 'ottla.fail-on-data-loss' = 'false' to go on without those rows"
-    throw new QueryError(`${reason}. ${NEW_SNAPSHOT}. ${otherwise}`)
+    throw new QueryError(`${reason}. ${NEW_SNAPSHOT}. ${WITHOUT_ROWS}`)
   }
 
   /** Prepares to read a topic from its start, which may be one that was created again. */

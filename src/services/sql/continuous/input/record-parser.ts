@@ -16,6 +16,7 @@ import { ConnectRows } from './connect-rows.ts'
 import { newestRecords } from './newest-records.ts'
 import { DECODED, headerTexts, RecordTexts, SEPARATOR, TOMBSTONE } from './record-texts.ts'
 import { type SampledRow, TopicSchema } from './topic-schema.ts'
+import { ignoring, recordError, unreadableError } from './unreadable.ts'
 
 /** The column with the record's key as JSON, in the parsed rows of a table with a primary key. */
 export const KEY_TEXT = `${OWN_PREFIX}_key_text`
@@ -59,7 +60,7 @@ export class RecordParser {
   readonly #places: string | undefined
   /** Conditions that make a record unreadable. A row has the index of the first that is true. */
   #checks: Check[] = []
-  /** Conditions that cause a warning. Their indexes follow those of `#checks`. */
+  /** Conditions on values that fit their type, but would be misread. Their indexes follow those of `#checks`. */
   #doubts: Check[] = []
   /** Whether any row has had one of the declared fields. It is undefined before the first row. */
   #hasFields: boolean | undefined
@@ -136,7 +137,7 @@ export class RecordParser {
   /** Learns the schema from the topic's newest record, before any older one is parsed. */
   async lookAhead(client: KafkaClient, partitionCount: number): Promise<void> {
     const { table } = this.#source
-    let newest: { sample: SampledRow; timestampMs: number } | undefined
+    let newest: { sample: SampledRow; timestampMs: number; batch: Batch; index: number } | undefined
     const { batchBytes } = this.#workspace
     for await (const batch of newestRecords(client, table.topic, partitionCount, batchBytes)) {
       const order = Array.from(batch.timestamps.keys()).sort(
@@ -144,11 +145,12 @@ export class RecordParser {
       )
       const [sample, index] = await this.#firstRow(batch, order)
       const timestampMs = batch.timestamps[index]!
-      if (sample && timestampMs >= (newest?.timestampMs ?? -1)) newest = { sample, timestampMs }
+      if (sample && timestampMs >= (newest?.timestampMs ?? -1))
+        newest = { sample, timestampMs, batch, index }
     }
     if (newest === undefined) return
     if (isTable(table)) this.schema.noteDefaults(newest.sample)
-    this.schema.noteNewest(newest.sample, isTable(table))
+    this.#noteNewest(newest.sample, newest.batch, newest.index)
   }
 
   async create(): Promise<void> {
@@ -180,6 +182,7 @@ export class RecordParser {
     const sample = table.value.format === 'raw' ? undefined : parsedJson(String(batch.value(0)))
     if (isObject(sample) && !hasChangeEvents(table))
       this.#rows.checkCase(table.value.fields, sample)
+    this.#texts.refuseWarnings(batch, 0)
     const time = table.watermark ? `try(${millisSql(quoteName(table.watermark.column))})` : 'NULL'
     const [times = new Float64Array(), problems = []] = await this.#workspace.numbers(
       `SELECT coalesce(${time}::DOUBLE, 'NaN'), ${PROBLEM}::DOUBLE FROM ${this.parsed}`,
@@ -190,7 +193,7 @@ export class RecordParser {
       if (problem < 0 || batch.problems.has(index)) continue
       const doubt = this.#doubts[problem - this.#checks.length]?.reason
       if (doubt === NO_FIELDS) this.#hasFields ??= false
-      else if (doubt !== undefined) this.#rows.warnings.set(doubt, 'wrong-values')
+      else if (doubt !== undefined) this.#noteMisread(batch, index, doubt)
       // Debezium's tombstone only repeats the event before it.
       else if (hasChangeEvents(table) && batch.starts[index]! < 0) batch.weights[index] = 0
       else batch.problems.set(index, this.#checks[problem]?.reason ?? '')
@@ -198,13 +201,33 @@ export class RecordParser {
     return times
   }
 
+  /**
+   * A misread value fails a query even in records that a restart reads again, where other problems
+   * are skipped as before: its record may have been counted, and must not vanish.
+   */
+  #noteMisread(batch: Batch, index: number, reason: string): void {
+    const { table } = this.#source
+    if (!table.skipsUnreadable) throw unreadableError(table, batch, index, reason)
+    if (table.value.ignoresErrors) this.#rows.warnings.set(reason, 'wrong-values')
+    else batch.problems.set(index, reason)
+  }
+
+  /** Compares the columns with the newest record. A database's table must have all of them. */
+  #noteNewest(sample: SampledRow, batch: Batch, index: number): void {
+    const { table } = this.#source
+    const missing = this.schema.noteNewest(sample, isTable(table))
+    if (missing.length === 0 || !isTable(table) || table.value.ignoresErrors) return
+    const reason = `the schema of this newest record lacks ${missing.join(', ')}, which the query would read as NULL. Check the declared names`
+    throw recordError(table, batch, index, reason, ignoring(table))
+  }
+
   /** Looks at the last row of a batch, and in a table at the first of each partition. */
   async #checkSchema(batch: Batch): Promise<void> {
     const { table } = this.#source
     const { partitions, isNewest } = batch
     if (!isTable(table) && !isNewest) return
-    const [last] = await this.#firstRow(batch, indexesFrom(batch.count - 1, -1))
-    if (last && isNewest) this.schema.noteNewest(last, isTable(table))
+    const [last, lastIndex] = await this.#firstRow(batch, indexesFrom(batch.count - 1, -1))
+    if (last && isNewest) this.#noteNewest(last, batch, lastIndex)
     if (!isTable(table)) return
     if (last) this.schema.noteDefaults(last)
     for (let at = 0; at < batch.count; at++) {

@@ -1,7 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { exactText, isExactObject, member } from '../../../../base/json/exact-json.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
-import { partitionKey } from '../../../../client/topic-partition.ts'
 import { schemaIdOf } from '../../../schemas/wire-format.ts'
 import type { ColumnType } from '../../script/column-type.ts'
 import {
@@ -13,7 +12,6 @@ import {
 import type { Unreadable } from '../../topics/data-type.ts'
 import { initialValuesOf, type SourceColumns } from '../../topics/source-columns.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
-import { QueryError } from '../contract.ts'
 import { type Encoding, hasChangeEvents, type TopicTable } from '../plan/topic-table.ts'
 import { rawField } from '../raw-format.ts'
 import type { Batch } from './batch.ts'
@@ -21,6 +19,7 @@ import { type Change, ChangeEvents, type Inapplicable } from './change-events.ts
 import { type ConnectRows, fieldType, SCHEMALESS } from './connect-rows.ts'
 import { csvObject } from './csv-rows.ts'
 import type { SampledRow } from './topic-schema.ts'
+import { ignoring, recordError } from './unreadable.ts'
 
 /** The byte between the texts of records. JSON cannot contain it. */
 export const SEPARATOR = 30
@@ -134,6 +133,13 @@ export class RecordTexts {
     })
   }
 
+  /** Throws `QueryError` if the record that was just converted would give a wrong value. */
+  refuseWarnings(batch: Batch, index: number): void {
+    if (this.#table.value.ignoresErrors) return
+    for (const reason of this.#rows.warnings.keys())
+      throw recordError(this.#table, batch, index, reason, ignoring(this.#table))
+  }
+
   /** Copies the values, and converts those whose indexes are in `others`. */
   async #join(batch: Batch, encoding: Encoding, others: readonly number[]): Promise<Buffer> {
     const { starts, ends, count, problems } = batch
@@ -145,6 +151,7 @@ export class RecordTexts {
     const texts = values.map((value, at) => {
       const text =
         value === null ? TOMBSTONE : this.#textOf(value, encoding, batch.marked.get(others[at]!))
+      this.refuseWarnings(batch, others[at]!)
       if (value !== null && text === TOMBSTONE) batch.weights[others[at]!] = 0
       if (typeof text !== 'string') problems.set(others[at]!, text.reason)
       return typeof text === 'string' ? text : '{}'
@@ -203,7 +210,7 @@ export class RecordTexts {
   }
 
   async #changes(batch: Batch): Promise<Buffer> {
-    const { topic, primaryKey, value: encoding } = this.#table
+    const { primaryKey, value: encoding } = this.#table
     const values = Array.from(batch.starts, (_, index) => batch.value(index))
     await this.#decoder.prepare(values)
     const rows: { index: number; weight: number; text: string | Unreadable }[] = []
@@ -218,11 +225,10 @@ export class RecordTexts {
       } else if (encoding.ignoresErrors) {
         rows.push({ index, weight: 0, text: { reason: changes.refusal } })
       } else {
-        const partition = partitionKey({ topic, partition: batch.partitions[index]! })
-        const what = `the event at offset ${batch.offsets[index]} of ${partition} cannot be applied`
-        const advice = `'${encoding.format}.ignore-parse-errors' = 'true' skips such events`
-        throw new QueryError(`${what}: ${changes.refusal}. ${advice}`)
+        const reason = `the event cannot be applied: ${changes.refusal}`
+        throw recordError(this.#table, batch, index, reason, ignoring(this.#table))
       }
+      this.refuseWarnings(batch, index)
     }
     batch.spread(rows.map(({ index }) => index))
     batch.weights = new Float64Array(rows.map(({ weight }) => weight))

@@ -30,7 +30,7 @@ export interface TimeRule extends StoredTime, Tolerance {
   readonly offset: number
 }
 
-/** Up to `offset`, and after that of the pair before, the times after `latestMs` were refused. */
+/** Up to `offset`, and after that of the pair before, no time after `latestMs` has moved `time`. */
 export type TimeLimit = readonly [offset: number, latestMs: number]
 
 export interface PartitionCheckpoint extends StoredTime {
@@ -42,7 +42,7 @@ export interface PartitionCheckpoint extends StoredTime {
    */
   readonly replayOffset: number
   readonly replayTime: number
-  /** The records that `ottla.max-future` has refused, so that a replay refuses the same. */
+  /** The times that were beyond `ottla.max-future`, so that a replay has the same watermarks. */
   readonly refused: readonly TimeLimit[]
   /** Format 16: how the records from `replayOffset` on were judged, so that a replay does the same. */
   readonly rules?: readonly TimeRule[] | undefined

@@ -29,13 +29,15 @@ export class StreamPartition {
   readTo: number
   /** Whether a time has been suspect in this run, or was when the last one ended. */
   hasSuspects: boolean
+  /** Whether a time has been beyond `ottla.max-future` in this run, or in its replay. */
+  hasFutureTimes = false
   /** The watermark that the partition had before its last batch. */
   earlierWatermark = NO_WATERMARK
   readonly #settings: StreamSettings
   readonly #start: PartitionCheckpoint
   #paneStarts: PaneStart[] = []
   #eventTime: EventTime
-  /** The largest time that was accepted, suspect or not. */
+  /** The largest time that was within `ottla.max-future`, suspect or not. */
   #largest: number
   #refused: TimeLimit[]
   /** The rules of the runs that had other settings than the one before, and how many were replayed. */
@@ -78,30 +80,29 @@ export class StreamPartition {
   }
 
   /**
-   * Advances the event time with the next record, or returns false if its time is after `latestMs`.
+   * Advances the event time with the next record, unless its time is suspect or after `latestMs`.
    * A replayed record is judged as it was when it was first read, whatever the settings are now.
    */
-  accepts(offset: number, time: number, timestampMs: number, latestMs: number): boolean {
+  advance(offset: number, time: number, timestampMs: number, latestMs: number): void {
     const isReplayed = offset < this.#start.offset
-    if (time > (isReplayed ? limitAt(this.#refused, offset) : latestMs)) {
-      if (!isReplayed) setApart(this.#refused, offset, time, this.#largest)
-      return false
-    }
+    const isFuture = time > (isReplayed ? limitAt(this.#refused, offset) : latestMs)
+    if (isFuture && !isReplayed) setApart(this.#refused, offset, time, this.#largest)
     while (isReplayed && (this.#rules[this.#replayedRules]?.offset ?? Infinity) <= offset) {
       const rule = this.#rules[this.#replayedRules++]!
       this.#eventTime = new EventTime(rule, rule)
     }
     const { paneMs } = this.#settings
     if (time > this.#eventTime.time) {
-      this.#largest = Math.max(this.#largest, time)
+      if (!isFuture) this.#largest = Math.max(this.#largest, time)
       if (paneMs > 0 && time >= (this.#paneStarts.at(-1)?.paneEnd ?? NO_WATERMARK)) {
         const paneEnd = (Math.floor(time / paneMs) + 1) * paneMs
         this.#paneStarts.push({ rule: this.#eventTime.ruleAt(offset), paneEnd })
       }
     }
-    const hasMoved = this.#eventTime.advance(time, timestampMs < 0 ? time : timestampMs)
-    this.hasSuspects ||= !hasMoved && !isReplayed
-    return true
+    const hasMoved =
+      !isFuture && this.#eventTime.advance(time, timestampMs < 0 ? time : timestampMs)
+    this.hasSuspects ||= !hasMoved && !isReplayed && !isFuture
+    this.hasFutureTimes ||= isFuture && this.#settings.maxAheadMs !== Infinity
   }
 
   /** Returns the partition's position. `openFromMs` is the start of the first open window. */
@@ -137,7 +138,7 @@ function setApart(limits: TimeLimit[], offset: number, time: number, acceptedMs:
   limits.push([offset, Math.max(limit, acceptedMs)])
 }
 
-/** Makes a stored partition forget its times after `latestMs`, also in the replay. */
+/** Sets a stored partition's time back, so that none after `latestMs` moves it, also in a replay. */
 export function rewound(stored: PartitionCheckpoint, latestMs: number): PartitionCheckpoint {
   if (stored.time <= latestMs) return stored
   const limits = [...stored.refused, [stored.offset - 1, latestMs] as const]

@@ -5,7 +5,7 @@ import { KEEP_LONGER } from '../../../notices/choices.ts'
 import type { Finding } from '../../../notices/notice.ts'
 import { cleanupOf } from '../../../tables/cleanup.ts'
 import { TableReading } from '../../../tables/table-reading.ts'
-import { StateError } from '../contract.ts'
+import { QueryError, StateError, WITHOUT_ROWS } from '../contract.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { RECORD } from '../plan/relation.ts'
 import { isTable, OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
@@ -25,7 +25,6 @@ export const SLOTS_PER_STREAM = 2 ** 20
 
 const FIRST = `${OWN_PREFIX}_first`
 const END = `${OWN_PREFIX}_end`
-const IN_FUTURE = "its time is further in the future than 'ottla.max-future' allows"
 const NEEDS_KEY =
   'is compacted, so an update may take back a row that the query has not read. Declare the PRIMARY KEY'
 
@@ -142,6 +141,12 @@ export class Stream {
     this.#reading.advance(progress, nowMs)
   }
 
+  /** Throws `QueryError` if the records are those of a table, and the query lacks some of them. */
+  refuseLosses(): void {
+    const [loss] = this.#reading?.findings() ?? []
+    if (loss !== undefined) throw new QueryError(`${loss.text}. ${WITHOUT_ROWS}`)
+  }
+
   /** Returns the partitions that the topic has gained. A bounded stream gains none. */
   async grow(client: KafkaClient, metadata: TopicMetadata): Promise<StreamPartition[]> {
     this.#checkTopic(metadata)
@@ -197,13 +202,8 @@ export class Stream {
       last = slot
       if (weights[index] === 0 || (problems.size > 0 && problems.has(index))) continue
       const time = times[index]!
-      if (
-        !Number.isNaN(time) &&
-        !partition.accepts(offsets[index]!, time, timestamps[index]!, latestMs)
-      ) {
-        problems.set(index, IN_FUTURE)
-        continue
-      }
+      if (!Number.isNaN(time))
+        partition.advance(offsets[index]!, time, timestamps[index]!, latestMs)
       if (time <= watermark) this.isDisordered = true
       if (time < this.earliestTime) this.earliestTime = time
       indexes[index] = index
@@ -245,6 +245,7 @@ export class Stream {
     this.#reading = reading
     this.#lacksKey = primaryKey.length === 0 && cleanup?.isCompacted === true
     if (stored !== undefined) return reading.resume(client, cleanup, positions)
+    if (this.#lacksKey) throw new QueryError(`${topic} ${NEEDS_KEY}`)
     // The other modes leave records out on purpose.
     if (start.mode !== 'earliest-offset' && start.mode !== 'group-offsets') return
     const logStarts = await offsetsAt(client, topic, starts.length, { mode: 'earliest-offset' })

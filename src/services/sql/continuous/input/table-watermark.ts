@@ -1,9 +1,10 @@
+import type { Settings } from '../plan/settings.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
 import { NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Batch } from './batch.ts'
 
-/** The idle timeout of a table that sets none. A seldom written table must not hold a join. */
-const IDLE_MS = 5_000
+/** A new record waits up to this long for an idle table. It is also a bounded run's idle timeout. */
+export const BRIEF_WAIT_MS = 5_000
 
 interface Partition {
   time: number
@@ -17,9 +18,11 @@ export class TableWatermark {
   wasBehind = false
   /** Whether a record that is not merged yet has left its partition's time as it was. */
   hasStoodStill = false
+  /** The idle timeout. With 0, records wait for as long as the table takes. */
+  readonly idleMs: number
   readonly #delayMs: number
-  readonly #idleMs: number
   readonly #maxAheadMs: number
+  readonly #maxFutureMs: number
   readonly #partitions: Partition[] = []
   /** The smallest watermark of all partitions, and of those that are not idle. */
   #ofAll = NO_WATERMARK
@@ -30,10 +33,11 @@ export class TableWatermark {
   /** The latest time that was joined before the watermark had reached it. */
   #passedTo = NO_WATERMARK
 
-  constructor({ watermark, idleMs }: TopicTable, maxAheadMs: number) {
+  constructor({ watermark, idleMs }: TopicTable, settings: Settings, isBoundedRun: boolean) {
     this.#delayMs = watermark?.delayMs ?? 0
-    this.#idleMs = idleMs || IDLE_MS
-    this.#maxAheadMs = maxAheadMs
+    this.idleMs = idleMs || (isBoundedRun ? BRIEF_WAIT_MS : 0)
+    this.#maxAheadMs = settings.maxAheadMs
+    this.#maxFutureMs = settings.maxFutureMs
   }
 
   /**
@@ -42,9 +46,10 @@ export class TableWatermark {
    */
   hasReached(time: number, timestampMs: number): boolean {
     if (!(time > this.#ofAll)) return true
-    const isNew = Math.abs(this.#readAtMs - timestampMs) < Math.min(this.#idleMs, IDLE_MS)
-    // A record from a fast clock would hold its partition for hours.
-    const isFast = !this.#isAhead && time > this.#readAtMs + this.#maxAheadMs
+    if (this.idleMs === 0) return false
+    const isNew = Math.abs(this.#readAtMs - timestampMs) < Math.min(this.idleMs, BRIEF_WAIT_MS)
+    // A record from a fast clock would hold its partition for hours, although the table is busy.
+    const isFast = time > this.#readAtMs + (this.#isAhead ? this.#maxFutureMs : this.#maxAheadMs)
     if (isNew || (time > this.#ofActive && !isFast)) return false
     this.pass(time)
     return true
@@ -92,7 +97,7 @@ export class TableWatermark {
       partition.movedMs ??= monotonicMs
       const watermark = partition.time - this.#delayMs
       this.#ofAll = Math.min(this.#ofAll, watermark)
-      if (monotonicMs - partition.movedMs < this.#idleMs)
+      if (monotonicMs - partition.movedMs < this.idleMs)
         this.#ofActive = Math.min(this.#ofActive, watermark)
     }
     this.#isAhead = this.#partitions.some(({ time }) => time > nowMs + this.#maxAheadMs)

@@ -121,9 +121,9 @@ export class TopicSchema {
     this.#lost = new Set(this.#missing.filter((name) => this.#lost.has(name)))
   }
 
-  /** Compares the columns with the schema of the newest record of the topic. */
-  noteNewest(sample: SampledRow, isTable: boolean): void {
-    if (sample.names === undefined) return
+  /** Compares the columns with the schema of the topic's newest record. Returns those it lacks. */
+  noteNewest(sample: SampledRow, isTable: boolean): readonly string[] {
+    if (sample.names === undefined) return []
     const names = this.#fields.map(({ name }) => name)
     for (const name of names) if (has(sample, name)) this.#found.add(name)
     // The producers of a stream may use older versions of a schema beside newer ones.
@@ -134,6 +134,7 @@ export class TopicSchema {
       this.defaults.delete(name)
       if (this.#found.has(name)) this.#lost.add(name)
     }
+    return this.#missing
   }
 }
 

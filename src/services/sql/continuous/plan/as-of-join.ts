@@ -103,5 +103,8 @@ function versionedTable(
   if (time.length > 0 && column === undefined) {
     throw sql.errorAt(at, `${time.join('.')} is not a column of the other side of the join`)
   }
-  return column && column.role?.kind !== 'clock' && table.watermark ? table : undefined
+  if (column === undefined || column.role?.kind === 'clock') return undefined
+  if (table.watermark !== undefined) return table
+  const advice = 'Declare one, or join FOR SYSTEM_TIME AS OF PROCTIME() for its latest rows'
+  throw sql.errorAt(at, `${name} has no WATERMARK, so no row has a time to be joined at. ${advice}`)
 }

@@ -11,6 +11,7 @@ import { changelogSql, planUpserts, replacedNodes } from './changelog.ts'
 import { clockWarningOf } from './clock-filter.ts'
 import { declareTable, type Source } from './declare-table.ts'
 import { digestOf } from './digest.ts'
+import { refuseEndlessWaits } from './fed-topics.ts'
 import { ofScript } from './findings.ts'
 import { CREATE_MACROS } from './flink-functions.ts'
 import { Options } from './options.ts'
@@ -154,6 +155,7 @@ export async function planScript(
       `${circular.topic} gets late or unreadable records, so it cannot be read`,
     )
   }
+  refuseEndlessWaits(sql, statements)
   const hasOperators = statements.some(({ operators }) => operators.length > 0)
   const options = new Options(sql, hasOperators ? script.settings : [])
   const stateTtlMs = options.duration('table.exec.state.ttl') ?? 0

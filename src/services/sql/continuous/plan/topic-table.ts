@@ -15,6 +15,8 @@ export interface TopicTable extends Table {
   readonly end: OffsetSpec | undefined
   /** A partition without records for this long counts as idle. With 0 it never does. */
   readonly idleMs: number
+  /** Whether the script asks to go on after an unreadable record. Otherwise the query fails. */
+  readonly skipsUnreadable: boolean
   /** Whether all rows go to partition 0, as with Flink's `fixed` partitioner and one task. */
   readonly writesFirstPartition: boolean
 }
@@ -29,6 +31,8 @@ export interface Encoding {
   readonly isIso: boolean
   /** Whether a field of the wrong type is NULL. Otherwise its record is unreadable. */
   readonly ignoresErrors: boolean
+  /** The name of the option that sets `ignoresErrors`. */
+  readonly ignoreOption: string
 }
 
 export type OffsetSpec =
@@ -118,9 +122,11 @@ export function topicTable(sql: SqlText, table: Table, settings: Settings): Topi
     column,
   }))
   const valuePrefix = options.find('value.format') === undefined ? '' : 'value.'
+  const value = encodingOf(sql, options, valuePrefix, valueFields)
   const result = {
     ...table,
-    value: encodingOf(sql, options, valuePrefix, valueFields),
+    value,
+    skipsUnreadable: value.ignoresErrors || settings.unreadableTopic !== undefined,
     key: encodingOf(sql, options, 'key.', keyFields),
     start: startOf(sql, options),
     end: offsetSpecOf(sql, options, 'scan.bounded', options.oneOf('scan.bounded.mode', ...ENDS)),
@@ -192,10 +198,11 @@ function encodingOf(
   if (format === 'debezium-json') options.flag(`${own}.schema-include`)
   const standard =
     format !== 'csv' && options.oneOf(`${own}.timestamp-format.standard`, 'SQL', 'ISO-8601')
-  const ignoresErrors = options.flag(`${own}.ignore-parse-errors`) ?? false
+  const ignoreOption = `${own}.ignore-parse-errors`
+  const ignoresErrors = options.flag(ignoreOption) ?? false
   const columns = fields.map(({ column }) => column)
   const csv = format === 'csv' ? csvFormat(sql, options, own, columns) : undefined
-  return { format, fields, csv, isIso: standard === 'ISO-8601', ignoresErrors }
+  return { format, fields, csv, isIso: standard === 'ISO-8601', ignoresErrors, ignoreOption }
 }
 
 function startOf(sql: SqlText, options: Options): OffsetSpec {

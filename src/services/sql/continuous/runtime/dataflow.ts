@@ -62,6 +62,7 @@ async function createDataflow(
     : undefined
   const streams: Stream[] = []
   const tables: KeyedTable[] = []
+  const isBoundedRun = plan.statements.every(({ streams }) => [...streams].every(({ end }) => end))
   for (const [table, source] of plan.sources) {
     const parser = new RecordParser(
       workspace,
@@ -73,7 +74,7 @@ async function createDataflow(
       .flatMap((statement) => statement.versions)
       .flatMap((each) => (each.table === table ? [each.name] : []))
     if (!plan.statements.some((statement) => statement.streams.has(table)))
-      tables.push(new KeyedTable(workspace, source, parser, versions, plan.settings))
+      tables.push(new KeyedTable(workspace, source, parser, versions, plan.settings, isBoundedRun))
     else streams.push(new Stream(workspace, source, parser, streams.length, timingOf(plan, table)))
   }
   for (const part of [...streams, ...tables]) await part.create()

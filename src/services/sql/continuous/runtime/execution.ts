@@ -186,8 +186,9 @@ export class Execution {
     const latestMs = this.#rewindsAfter()
     for (const [index, stream] of streams.entries()) {
       const metadata = await this.#processor.metadataOf(stream.table)
-      const hasNewEnd = stored?.isFinished === true && windowed.length === 0
       const own = stored?.streams[index]
+      // A run that has failed at a table's lost start must reach the snapshot that mends it.
+      const hasNewEnd = stored?.isFinished ? windowed.length === 0 : own?.lostBefore !== undefined
       const from = own && { ...own, partitions: own.partitions.map((it) => rewound(it, latestMs)) }
       await stream.start(this.#client, metadata, from, hasNewEnd, this.#refuseGap)
     }
@@ -256,7 +257,10 @@ export class Execution {
       const nowMs = clock.monotonicMs()
       triedMs = nowMs
       const hasStepped = await this.#processor.step(expiresEntries, () => fetcher.fetchMore())
-      for (const stream of this.#flow.streams) stream.advance(clock.now())
+      for (const stream of this.#flow.streams) {
+        stream.advance(clock.now())
+        if (this.#flow.plan.settings.failsOnDataLoss) stream.refuseLosses()
+      }
       if (this.#isAtEnd()) return this.#commit('finished')
       alignWatermarks(this.#flow.windowed.map(({ partitions }) => partitions))
       if (hasStepped) steppedMs = nowMs

@@ -2,6 +2,7 @@ import { placeIn } from '../../engine/sql-error.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import type { Batch } from '../input/batch.ts'
 import type { Stream } from '../input/stream.ts'
+import { refuseUnreadable } from '../input/unreadable.ts'
 import { valueFailure } from '../workspace.ts'
 
 /** A query fails if more records of one batch do, since each takes several statements to find. */
@@ -35,12 +36,14 @@ export class BatchSize {
 /**
  * Runs `work` over the batch of a stream. If an expression fails, it halves the batch until it has
  * the records at fault, and adds them to the problems. `at` is the statement's place in `sql`.
+ * The first fails the query, unless the script skips such records, or an earlier run has.
  */
-export async function skippingFailingRecords(
+export async function findingFailingRecords(
   stream: Stream,
   batch: Batch,
   [sql, at]: readonly [SqlText, number],
   work: () => Promise<void>,
+  isReplay = false,
 ): Promise<void> {
   let failing = 0
   let isNarrowed = false
@@ -65,6 +68,7 @@ export async function skippingFailingRecords(
           first,
           `the statement in line ${placeIn(sql.text, at).line} fails: ${reason}`,
         )
+        if (!isReplay) refuseUnreadable(stream.table, batch)
       }
     }
   }

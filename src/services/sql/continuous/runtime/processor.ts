@@ -7,9 +7,11 @@ import type { Feed } from '../input/feed.ts'
 import type { KeyedTable } from '../input/keyed-table.ts'
 import { SLOTS_PER_STREAM, type Stream } from '../input/stream.ts'
 import { type TopicMetadata, topicMetadata } from '../input/topic-offsets.ts'
+import { refuseUnreadable } from '../input/unreadable.ts'
 import type { Admission } from '../input/waiting-records.ts'
 import { checkStateLimit } from '../operators/state-limit.ts'
-import type { Plan, StatementPlan } from '../plan/plan.ts'
+import { topicsFedBy } from '../plan/fed-topics.ts'
+import type { StatementPlan } from '../plan/plan.ts'
 import { isTable, type TopicTable } from '../plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
@@ -17,7 +19,7 @@ import { SessionWindows } from '../windows/session-windows.ts'
 import type { RecordPosition } from '../windows/window-rows.ts'
 import { valueFailure } from '../workspace.ts'
 import type { Dataflow } from './dataflow.ts'
-import { BatchSize, skippingFailingRecords } from './failing-records.ts'
+import { BatchSize, findingFailingRecords } from './failing-records.ts'
 import type { Results } from './results.ts'
 
 /** A replaced version of a keyed table is kept this far behind the watermarks, for late records. */
@@ -156,14 +158,12 @@ export class Processor {
   #admissionOf(stream: Stream, tables: readonly KeyedTable[]): Admission {
     const { clock } = this.#client.world
     const { watermark } = stream.table
-    const latestMs = clock.now() + this.#flow.plan.settings.maxFutureMs
-    const fed = topicsFedBy(this.#flow.plan, stream.table)
-    // Waiting for a table that the stream itself fills would keep that table from moving.
+    const fed = topicsFedBy(this.#flow.plan.statements, stream.table)
+    // A table that the stream itself fills has an idle timeout, and cannot move while that waits.
     const awaited = tables.map((keyed) => ({ keyed, isFed: fed.has(keyed.table.topic) }))
     return {
       monotonicMs: clock.monotonicMs(),
       awaitedTable(time, timestampMs) {
-        if (time > latestMs) return undefined
         const joinedMs = watermark ? time : timestampMs
         for (const { keyed, isFed } of awaited) {
           if (isFed) keyed.watermark?.pass(joinedMs)
@@ -215,15 +215,16 @@ export class Processor {
     const tables = this.#joined.get(stream)
     const admission = tables && this.#admissionOf(stream, tables)
     await stream.load(batch, clock.now() + plan.settings.maxFutureMs, admission)
+    refuseUnreadable(stream.table, batch)
     for (const chain of chains) {
       const { kind, streams, reads, windows, sink, query, at } = chain.statement
       for (const collect of chain.collectors((input) => input.streams.has(stream.table))) {
-        await skippingFailingRecords(stream, batch, [plan.sql, at], collect)
+        await findingFailingRecords(stream, batch, [plan.sql, at], collect)
       }
       // If no step waits for the windows to close, they only add columns to the batch's rows.
       const direct = kind === 'rows' && windows.length > 0 ? streams : reads.streams
       if (!direct.has(stream.table)) continue
-      await skippingFailingRecords(stream, batch, [plan.sql, at], () =>
+      await findingFailingRecords(stream, batch, [plan.sql, at], () =>
         texts.add(sink.select(query)),
       )
       await this.#results.rows(sink)
@@ -240,7 +241,7 @@ export class Processor {
       for (const window of windows) {
         if (!window.plan.reads.streams.has(stream.table) || (isReplay && window.stored)) continue
         const place = [this.#flow.plan.sql, plan.at] as const
-        await skippingFailingRecords(stream, batch, place, () => window.add(progress))
+        await findingFailingRecords(stream, batch, place, () => window.add(progress), isReplay)
         const isBehind = stream.isDisordered || stream.earliestTime <= progress.watermark
         pushAll(late, await window.takeLate(isBehind && !isReplay))
       }
@@ -296,19 +297,4 @@ export class Processor {
       })
     }
   }
-}
-
-/** Returns the topics that the script writes from a stream, directly or through other topics. */
-function topicsFedBy({ statements }: Plan, stream: TopicTable): Set<string> {
-  const fed = new Set<string>()
-  const follow = (from: string) => {
-    for (const { streams, sink } of statements) {
-      if (sink.topic === undefined || fed.has(sink.topic)) continue
-      if (![...streams].some(({ topic }) => topic === from)) continue
-      fed.add(sink.topic)
-      follow(sink.topic)
-    }
-  }
-  follow(stream.topic)
-  return fed
 }

@@ -5,11 +5,14 @@ import type { Finding } from '../../../notices/notice.ts'
 import { timestampText } from '../../topics/scalar-texts.ts'
 import type { Stream } from '../input/stream.ts'
 import type { StreamPartition } from '../input/stream-partition.ts'
+import { BRIEF_WAIT_MS } from '../input/table-watermark.ts'
 import { latestOf, NO_PROGRESS, slowest } from '../windows/watermarks.ts'
 import type { Dataflow } from './dataflow.ts'
 
 /** After this time without records, the status names a partition that holds windows open. */
 const HOLDING_MS = 5_000
+/** After this time, the status names a partition that waits for a table or a transaction. */
+const WAITING_MS = 3_000
 /** A standstill alerts after this time. */
 const STANDSTILL_MS = 30_000
 const REWIND =
@@ -46,7 +49,9 @@ export function timeFindings(flow: Dataflow, clock: Pick<Clock, 'monotonicMs'>):
       ...(!stream.isStuck && stream.partitions.some(({ hasSuspects }) => hasSuspects)
         ? [suspects(stream)]
         : []),
+      ...(stream.partitions.some(({ hasFutureTimes }) => hasFutureTimes) ? [future(stream)] : []),
       ...stream.partitions.flatMap((each) => waitOf(each, flow, clock.monotonicMs())).slice(0, 1),
+      ...stream.partitions.flatMap((each) => blockOf(each, clock.monotonicMs())).slice(0, 1),
     ]),
   ]
 }
@@ -62,6 +67,17 @@ function suspects({ table: { topic: subject } }: Stream): Finding {
   const text = `${subject} has suspect times, which are far ahead. They count, but close no window. If they should, SET 'ottla.max-ahead' = '1 d', or more, and reset the query`
   const until = 'the query starts again while its watermark moves'
   return { kind: 'advice', subject, text, until, isRechecked: true }
+}
+
+function future({ table: { topic: subject } }: Stream): Finding {
+  const text = `${subject} has times beyond 'ottla.max-future'. They count, but close no window. A restart needs the topic from the first of them on, until its window has closed`
+  return {
+    kind: 'advice',
+    subject,
+    text,
+    until: 'the query starts again without them',
+    isRechecked: true,
+  }
 }
 
 function lossesOf({ table: { topic: subject }, isStuck, lateShare }: Stream): Finding[] {
@@ -81,15 +97,31 @@ function lossesOf({ table: { topic: subject }, isStuck, lateShare }: Stream): Fi
 
 function waitOf({ waiting, feed }: StreamPartition, flow: Dataflow, nowMs: number): Finding[] {
   const { wait } = waiting
-  const table = flow.tables.find((each) => each.table.topic === wait?.table)?.table
-  if (wait === undefined || table === undefined) return []
-  const usualMs = table.idleMs + (table.watermark?.delayMs ?? 0)
-  if (nowMs - wait.sinceMs < usualMs + STANDSTILL_MS) return []
+  const keyed = flow.tables.find(({ table, watermark }) => watermark && table.topic === wait?.table)
+  if (wait === undefined || keyed?.watermark === undefined) return []
+  const {
+    table,
+    watermark: { idleMs },
+  } = keyed
+  const waitedMs = nowMs - wait.sinceMs
+  if (waitedMs < Math.min(idleMs, BRIEF_WAIT_MS) + WAITING_MS) return []
   const subject = partitionKey(feed)
   const time = Number.isNaN(wait.time) ? '' : ` ${timestampText(BigInt(wait.time), 3, 'Z')}`
-  const text = `${subject} stands still at offset ${wait.offset}: the table in ${table.topic} is not idle, and its watermark has not reached the record's time${time}`
-  const choice = `A lower 'scan.watermark.idle-timeout' of the table goes on sooner, with the versions that it has then.`
-  return [standstill(subject, text, choice)]
+  const choice =
+    idleMs === 0
+      ? `If ${table.name} is seldom written, give it the option 'scan.watermark.idle-timeout' = '5 s': the join then takes the versions that it has`
+      : `A lower 'scan.watermark.idle-timeout' of ${table.name} goes on sooner, with the versions that it has then`
+  const text = `${subject} waits at offset ${wait.offset} until the watermark of the table in ${table.topic} has reached the record's time${time}. ${choice}`
+  const finding = standstill(subject, text, `${choice}.`)
+  const isLong = waitedMs >= idleMs + (table.watermark?.delayMs ?? 0) + STANDSTILL_MS
+  return [isLong ? finding : { ...finding, kind: 'advice' }]
+}
+
+function blockOf({ feed }: StreamPartition, nowMs: number): Finding[] {
+  if (feed.isAtEnd || nowMs - (feed.blockedSinceMs ?? nowMs) < WAITING_MS) return []
+  const subject = partitionKey(feed)
+  const text = `${subject} waits behind an open transaction at offset ${feed.stableOffset}, until its producer commits or aborts it`
+  return [{ kind: 'advice', subject, text, until: 'the transaction ends', isRechecked: true }]
 }
 
 function standstill(subject: string, text: string, choice: string): Finding {

@@ -15,7 +15,7 @@ import { parseScript } from '../../../../../src/services/sql/script/parse-script
 import type { SchemaFinder } from '../../../../../src/services/sql/topics/schema-finder.ts'
 import { TopicDecoder } from '../../../../../src/services/sql/topics/topic-decoder.ts'
 import { enveloped, event, ROW, SENT } from '../connect-records.ts'
-import { BOUNDED, clusterWith, printed, recordOf, send, store } from './with-query.ts'
+import { BOUNDED, clusterWith, printed, recordOf, SKIPPING, send, store } from './with-query.ts'
 
 const DEBEZIUM = "'format' = 'debezium-json'"
 const KEYED = 'id INT PRIMARY KEY NOT ENFORCED, note STRING'
@@ -157,7 +157,10 @@ it.each([
   [/offset 0 .* updates .* PRIMARY KEY, or set REPLICA IDENTITY FULL/, event('u', null, { id: 1 })],
   [/deletes a row without/, event('d', { id: 1, note: '' }, null, { beforeOnly: ['id'] })],
   [/truncates/, event('t', null, null)],
-  [/repeats rows/, recordOf('items', { op: 'r', after: {}, source: { snapshot: 'incremental' } })],
+  [
+    /repeats rows/,
+    recordOf('items', { op: 'r', after: { id: 1, note: '' }, source: { snapshot: 'incremental' } }),
+  ],
 ])('fails with %s, unless errors are ignored', async (message, record) => {
   await expect(streamed('id INT, note STRING', DEBEZIUM, [record])).rejects.toThrow(message)
   const options = `${DEBEZIUM}, 'debezium-json.ignore-parse-errors' = 'true'`
@@ -168,8 +171,10 @@ it.each([
 it.each([
   [/only its key/, event('d', { id: 1, note: '' }, null)],
   [/could not convert/, event('c', null, { id: 1, note: '' }, { unconverted: ['note'] })],
-])('warns with %s', async (message, record) => {
-  expect((await streamed('id INT, note STRING', DEBEZIUM, [record])).warning).toMatch(message)
+])('fails with %s, or warns if errors are ignored', async (message, record) => {
+  await expect(streamed('id INT, note STRING', DEBEZIUM, [record])).rejects.toThrow(message)
+  const options = `${DEBEZIUM}, 'debezium-json.ignore-parse-errors' = 'true'`
+  expect((await streamed('id INT, note STRING', options, [record])).warning).toMatch(message)
 })
 
 it('a joined table follows the events, and a placeholder counts only where it is used', async () => {
@@ -189,7 +194,7 @@ it('a joined table follows the events, and a placeholder counts only where it is
   const joined = (columns: string) =>
     printed(
       client,
-      `CREATE TABLE orders (id INT) ${BOUNDED};
+      `${SKIPPING} CREATE TABLE orders (id INT) ${BOUNDED};
       CREATE TABLE items (${KEYED}, loud AS UPPER(note), ts TIMESTAMP(3) METADATA FROM 'value.source.timestamp')
         WITH (${DEBEZIUM}, 'debezium-json.schema-include' = 'true');
       SELECT ${columns} FROM orders JOIN items USING (id)`,

@@ -6,6 +6,7 @@ import {
   recordOf,
   recordsIn,
   rowsIn,
+  SKIPPING,
   send,
   started,
   store,
@@ -51,7 +52,7 @@ it('in a zone, instants are read and written as they are, and shown in local tim
   await store(client, [record('Asia/Tokyo'), record('Nowhere')])
   const { rows, status } = await printed(
     client,
-    `CREATE TABLE events (ts TIMESTAMP_LTZ(3), "all" ARRAY<TIMESTAMP_LTZ(3)>, zone STRING,
+    `${SKIPPING} CREATE TABLE events (ts TIMESTAMP_LTZ(3), "all" ARRAY<TIMESTAMP_LTZ(3)>, zone STRING,
       stored TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts) ${BOUNDED};
     CREATE TABLE copies LIKE events;
     INSERT INTO copies SELECT * FROM events;

@@ -4,6 +4,7 @@ import {
   type QueryStatus,
   resourcesOf,
 } from '../../../../../src/services/sql/continuous/contract.ts'
+import { checkScript } from '../../../../../src/services/sql/continuous/runtime/check.ts'
 import {
   BOUNDED,
   clusterWith,
@@ -60,11 +61,61 @@ it('an as-of join waits for the watermark of its table, also across a restart', 
   expect(await valuesIn(client)).toEqual(['usd 110', 'usd 120', 'chf 95'])
 })
 
-it('a seldom written table holds no join, and may yet be just behind', async () => {
+it('a join waits for a late table, says so, and goes on with the option that it names', async () => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  hurry(client, 5)
+  await send(client, 'rates', [rate('usd', 10, 0)])
+  const old = (value: unknown) => ({ ...recordOf('t', value), timestampMs: START })
+  await store(client, [old(order('usd', 21)), old(order('usd', 99))])
+  const run = started(client, joining(''))
+  const waiting = await run.until(({ warning }) => warning?.includes('waits at offset 0') ?? false)
+  expect([waiting.written, alerts(waiting)]).toEqual([0, []])
+  expect((await run.until((status) => alerts(status).length > 0)).written).toBe(0)
+  await send(client, 'rates', [rate('usd', 20, 20), rate('usd', 30, 40)])
+  await run.until(({ written }) => written === 1)
+  await run.stop()
+  const [, idle = ''] = /'scan.watermark.idle-timeout' = '(.*?)'/.exec(`${waiting.warning}`) ?? []
+  await started(client, joining(idle)).until(({ written }) => written === 2)
+  expect(await valuesIn(client)).toEqual(['usd 20', 'usd 30'])
+})
+
+it('a bounded run ends although its table is behind', async () => {
+  const client = await clusterWith({ t: 1, rates: 1 })
+  hurry(client, 5)
+  await send(client, 'rates', [rate('usd', 10, 0)])
+  await store(client, [{ ...recordOf('t', order('usd', 21)), timestampMs: START }])
+  await printed(client, joining('').replace(`${TIMED});`, `${TIMED}) ${BOUNDED};`))
+  expect(await valuesIn(client)).toEqual(['usd 10'])
+})
+
+it.each([
+  [`${joining('')}; INSERT INTO rates SELECT k, 1, ts FROM t`, /fills it from t.*idle-timeout/],
+  [joining('').replace(TIMED, 'ts TIMESTAMP_LTZ(3)'), /rates has no WATERMARK/],
+])('a join that could not wait for its table is refused', async (script, reason) => {
+  await expect(checkScript(script)).rejects.toThrow(reason)
+})
+
+it('records that wait leave room for the stream that fills their table', async () => {
+  const client = await clusterWith({ t: 1, changes: 1, rates: 1 })
+  const large = { ...order('usd', 10), pad: 'x'.repeat(400_000) }
+  for (const _ of Array(5)) await send(client, 't', [large])
+  const run = started(
+    client,
+    `${joining('')}; CREATE TABLE changes (k STRING, rate INT, ts TIMESTAMP_LTZ(3));
+    INSERT INTO rates SELECT * FROM changes`,
+    { limits: { memoryBytes: 32 * 2 ** 20 } },
+  )
+  await run.until(({ warning }) => warning?.includes('waits at offset 0') ?? false)
+  await send(client, 'changes', [rate('usd', 1, 0), rate('usd', 2, 20)])
+  await run.until(({ written }) => written === 7)
+  expect(await valuesIn(client)).toEqual(Array(5).fill('usd 1'))
+})
+
+it('with an idle timeout, a seldom written table holds no join, and may yet be just behind', async () => {
   const client = await clusterWith({ t: 1, rates: 2 })
   await send(client, 'rates', [rate('usd', 110, 0)])
   await send(client, 't', [order('usd', 10)])
-  const run = started(client, joining(''))
+  const run = started(client, joining('5 s'))
   await run.until(({ written }) => written === 1)
   await send(client, 't', [order('usd', 21)])
   await run.until(({ read }) => read === 2)
@@ -280,9 +331,25 @@ it('a restart has a suspect record that is later than one which was too far in t
   await run.until(({ read }) => read === 4)
   await run.stop()
   expect((await printed(client, script(BOUNDED))).status).toMatchObject({
-    written: 2,
-    unreadable: 2,
+    written: 4,
+    unreadable: 0,
   })
+})
+
+it('times days and centuries ahead count and close no window, also across a restart', async () => {
+  const client = await clusterWith({ t: 1 })
+  const [days, far] = [START + 72 * HOUR, Date.UTC(2999, 0)]
+  await send(client, 't', at(far, START, days, days + 1, START + 2 * MINUTE))
+  const run = started(client, counting())
+  const status = await run.until(({ read }) => read === 5)
+  expect(status).toMatchObject({ written: 1, warning: expect.stringMatching('max-future') })
+  await run.stop()
+  await send(client, 't', at(START + 2 * MINUTE + 1, far))
+  expect((await printed(client, counting(BOUNDED))).status).toMatchObject({
+    late: 0,
+    unreadable: 0,
+  })
+  expect(await valuesIn(client)).toEqual(['1', '2', '2', '2'])
 })
 
 it('a test that closes its windows from the future is told the remedy', async () => {
@@ -327,7 +394,7 @@ it('a query that is stuck in the future says so, and its remedy works', async ()
   const now = Date.now()
   const script = (setting: string, options = '') => `${setting}; ${counting(options)};
     INSERT INTO sorted SELECT epoch_ms(ts) - ${now} AS ms FROM t ORDER BY ts`
-  await send(client, 't', at(START, now + 2 * HOUR, now + 2 * HOUR + 6 * SECOND))
+  await send(client, 't', at(START, START + 3 * HOUR, START + 3 * HOUR + 6 * SECOND))
   // This is how a release before 0.7.0 has read them.
   const before = started(client, script("SET 'ottla.max-ahead' = '1 d'"))
   await before.until(({ read, lag }) => read === 3 && lag === 0)
@@ -341,12 +408,12 @@ it('a query that is stuck in the future says so, and its remedy works', async ()
   const mended = started(client, script(remedy))
   expect(await mended.until(({ read, lag }) => read === 6 && lag === 0)).toMatchObject({
     late: 1,
-    findings: [],
+    findings: [{ kind: 'advice' }],
   })
   await mended.stop()
   await send(client, 't', at(now + 1))
   expect((await printed(client, script(remedy, BOUNDED))).status.late).toBe(1)
-  expect(await valuesIn(client)).toEqual(['1', '3'])
+  expect((await valuesIn(client)).sort()).toEqual(['1', '2', '3'])
   expect((await valuesIn(client, 'sorted')).slice(2, 5)).toEqual(['1', '1', '1'])
 })
 
@@ -389,7 +456,9 @@ it('a table that holds its stream alerts', async () => {
   })
   let ts = 0
   const write = () => send(client, 'rates', [{ k: 'usd', ts: ts++ }]).then(() => alert)
-  await expect.poll(write, { timeout: 30_000 }).toMatch(/^t-0 stands still .* rates is not idle/)
+  await expect
+    .poll(write, { timeout: 30_000 })
+    .toMatch(/^t-0 waits at offset 0 .* rates .* A lower/)
 })
 
 it.each([

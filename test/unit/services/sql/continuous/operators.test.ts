@@ -164,7 +164,9 @@ it('a table with a key keeps the large values that an update leaves out', async 
     `${table} CREATE TABLE out (PRIMARY KEY (id) NOT ENFORCED) AS SELECT id, note, made FROM items`,
   )
   expect(await rowsIn(client, 'out')).toEqual([1, 2, 3].map((made) => ({ id: 1, note, made })))
-  expect((await printed(client, `${table} SELECT loud FROM items`)).status.unreadable).toBe(2)
+  await expect(printed(client, `${table} SELECT loud FROM items`)).rejects.toThrow(
+    'unchanged value of note',
+  )
 })
 
 it('forgets a key after its time to live, also across restarts', async () => {

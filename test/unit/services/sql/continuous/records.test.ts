@@ -1,9 +1,18 @@
 import { expect, it } from 'vitest'
-import { BOUNDED, clusterWith, printed, recordOf, recordsIn, send, store } from './with-query.ts'
+import {
+  BOUNDED,
+  clusterWith,
+  printed,
+  recordOf,
+  recordsIn,
+  SKIPPING,
+  send,
+  store,
+} from './with-query.ts'
 
 it('reads and writes all types as Flink does', async () => {
   const client = await clusterWith({ 'in.put': 1 })
-  const value = String.raw`{"i":2.7,"big":9007199254740993,"d":"NaN","f":1.1,"dec":12345678901234567.89,"s":{"a":1},"b":true,"y":"aGk=","day":"2026-01-02","t":"2026-01-02T05:04:05.1239+02:00","z":1500,"a":[1,null],"m":{"x":{"y":"2026-01-02 03:04:05"}},"o'\"d;d":"é"}`
+  const value = String.raw`{"i":2.0,"big":9007199254740993,"d":"NaN","f":1.1,"dec":12345678901234567.89,"s":{"a":1},"b":true,"y":"aGk=","day":"2026-01-02","t":"2026-01-02T05:04:05.1239+02:00","z":1500,"a":[1,null],"m":{"x":{"y":"2026-01-02 03:04:05"}},"o'\"d;d":"é"}`
   const headers = [{ key: 'h', value: Buffer.from('v') }]
   await store(client, [{ ...recordOf('in.put', `\ufeff ${value}`, 0, '{"id":7}'), headers }])
   const columns = `i INT, big BIGINT, d DOUBLE, f FLOAT, \`dec\` DECIMAL(30, 2), s STRING, b BOOLEAN, y BYTES,
@@ -38,7 +47,7 @@ it('a time keeps its zone, however it is written, and a field may be called rowi
   )
   const { rows, status } = await printed(
     client,
-    `CREATE TABLE events (rowid INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) ${BOUNDED};
+    `${SKIPPING} CREATE TABLE events (rowid INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) ${BOUNDED};
     CREATE TABLE names (rowid INT PRIMARY KEY NOT ENFORCED);
     SELECT MAX(e.ts) AS ts, SUM(n.rowid) AS n
     FROM SESSION(TABLE events, DESCRIPTOR(ts), INTERVAL '1' DAY) e JOIN names n ON e.rowid = n.rowid
@@ -90,7 +99,7 @@ it('unreadable records go to their topic with the reason, and the others go on',
     [{ n: 1 }, /ts is missing or null/],
     [{ n: 1, ts: 'infinity' }, /ts is missing or null/],
     [{ n: 0, ts: 1 }, /inverse cannot be computed/],
-    [{ n: 1, ts: '2999-01-01 00:00:00' }, /further in the future/],
+    [{ n: 2.5, ts: 1 }, /n has a fraction/],
     [{ n: 1, s: 'x', ts: 1 }, /statement in line 4 fails: Could not convert string 'x'/],
   ]
   const good = (n: number) => ({ n, s: '3', r: null, ts: 1 })
@@ -152,7 +161,7 @@ it('the format raw reads the whole value as one column', async () => {
   await send(client, 't', [Buffer.of(0, 0, 1, 2), Buffer.of(1)])
   const { rows, status } = await printed(
     client,
-    `CREATE TABLE t (n INT) ${BOUNDED.replace(')', ", 'format' = 'raw')")}; SELECT n FROM t`,
+    `${SKIPPING} CREATE TABLE t (n INT) ${BOUNDED.replace(')', ", 'format' = 'raw')")}; SELECT n FROM t`,
   )
   expect(rows).toEqual([{ n: 258 }])
   expect(status.lastUnreadable).toMatch('does not fit its column')

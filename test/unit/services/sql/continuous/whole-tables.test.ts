@@ -50,15 +50,15 @@ async function withItems(partitions = 1) {
 }
 
 describe('a changing query', () => {
-  it('warns of a lost start, also after a restart, until a new snapshot covers it', async () => {
+  it('fails at a lost start, also after a restart, until a new snapshot covers it', async () => {
     const client = await withItems(2)
     expect((await printed(client, COUNT)).status.warning).toBeUndefined()
     await expire(client, 2)
     const warning = async () => (await printed(client, STORED_COUNT)).status.warning
-    expect(await warning()).toMatch(LOST)
-    expect(await warning()).toMatch(LOST)
+    await expect(warning()).rejects.toThrow(LOST)
+    await expect(warning()).rejects.toThrow(ACCEPTING.slice(0, -1))
     await store(client, [marked(put(4, 'tea', 1), [1, 0])])
-    expect(await warning()).toMatch(LOST)
+    await expect(warning()).rejects.toThrow(LOST)
     await store(client, [marked(put(1, 'tea', 1), [2, 1])])
     expect(await warning()).toBeUndefined()
     expect(await warning()).toBeUndefined()
@@ -106,11 +106,11 @@ describe('a changing query', () => {
     const keyless = COUNT.replace(' PRIMARY KEY NOT ENFORCED', '')
     expect((await printed(client, keyless)).status.warning).toBeUndefined()
     await compact(client)
-    expect((await printed(client, keyless)).status.warning).toMatch(/compacted.*PRIMARY KEY/)
+    await expect(printed(client, keyless)).rejects.toThrow(/compacted.*PRIMARY KEY/)
   })
 
   it.each([
-    ['warns if compaction may have removed a delete that it has not read', 1, true, true],
+    ['fails if compaction may have removed a delete that it has not read', 1, true, true],
     ['does not warn within delete.retention.ms', 1e10, true, false],
     ['does not warn if nothing unread was compacted', 1, false, false],
   ])('%s', async (_, tombstoneMs, deletes, warns) => {
@@ -133,7 +133,8 @@ describe('a changing query', () => {
       .toBe(!deletes)
     await broker.clock.reset()
     for (const _ of ['at once', 'after a restart']) {
-      const { warning = '' } = (await printed(client, STORED_COUNT)).status
+      if (warns) await expect(printed(client, STORED_COUNT)).rejects.toThrow('deleted rows may')
+      const { warning = '' } = (await printed(client, ACCEPTING + STORED_COUNT)).status
       expect(warning.includes('deleted rows may remain')).toBe(warns)
     }
   })
@@ -174,7 +175,7 @@ describe('a look-up', () => {
     await expire(client, 1)
     const expected = { name: null, warning: expect.stringMatching(LOST) }
     expect(await sell(client, 1, ACCEPTING + JOIN)).toEqual(expected)
-    expect(await sell(client, 1)).toEqual(expected)
+    await expect(sell(client, 1)).rejects.toThrow(LOST)
   })
 
   it('goes on if retention has removed only rows that were replaced', async () => {
@@ -186,10 +187,10 @@ describe('a look-up', () => {
     expect(await sell(client, 1)).toEqual({ name: 'rice', warning: undefined })
   })
 
-  it('warns at its first start of rows that are gone', async () => {
+  it('fails at its first start of rows that are gone', async () => {
     const client = await withItems()
     await expire(client, 3)
-    expect(await sell(client, 1)).toEqual({ name: null, warning: expect.stringMatching(LOST) })
+    await expect(sell(client, 1)).rejects.toThrow(LOST)
   })
 
   it('follows its table while no record is joined', async () => {
@@ -216,6 +217,7 @@ describe('a column that was added', () => {
   const table = items('archived BOOLEAN, fee DECIMAL(8, 2)', `, ${END}`)
   const SUM = `${table} CREATE TABLE sums (archived BOOLEAN PRIMARY KEY NOT ENFORCED, fees DOUBLE);
     INSERT INTO sums SELECT coalesce(archived, true), SUM(fee) FROM items GROUP BY 1`
+  const LENIENT = SUM.replace(END, `${END}, 'debezium-json.ignore-parse-errors' = 'true'`)
 
   async function withOlderRows() {
     const client = await clusterWith({ items: 1, sales: 1 })
@@ -253,7 +255,8 @@ describe('a column that was added', () => {
 
   it('is named while the schema lacks it, and then for the rows read before', async () => {
     const client = await withOlderRows()
-    const warning = async () => (await printed(client, SUM)).status.warning
+    await expect(printed(client, SUM)).rejects.toThrow(/lacks archived, fee.*ignore-parse-errors/)
+    const warning = async () => (await printed(client, LENIENT)).status.warning
     for (const _ of ['first', 'again'])
       expect(await warning()).toMatch(/items: .* lacks archived, fee/)
     await store(client, [event(NEW, NEWER, INITIAL)])
@@ -277,7 +280,7 @@ describe('a column that was added', () => {
     const whole = event(struct({ id, archived: { type: 'boolean' }, fee }), NEWER)
     const kindsAfter = async (record: RecordToSend) => {
       await store(client, [record])
-      return (await printed(client, SUM)).status.findings.map(({ kind }) => kind)
+      return (await printed(client, LENIENT)).status.findings.map(({ kind }) => kind)
     }
     expect(await kindsAfter(whole)).toEqual([])
     expect(await kindsAfter(event(OLD, { id: 1 }))).toEqual(['missing-column'])

@@ -1,6 +1,15 @@
 import { expect, it } from 'vitest'
 import { DELAY_MS, disordered, KINDS, reference, scriptFor } from './reference.ts'
-import { BOUNDED, clusterWith, printed, recordOf, rowsIn, send, store } from './with-query.ts'
+import {
+  BOUNDED,
+  clusterWith,
+  printed,
+  recordOf,
+  rowsIn,
+  SKIPPING,
+  send,
+  store,
+} from './with-query.ts'
 
 const TIMED = "ts TIMESTAMP(3), WATERMARK FOR ts AS ts - INTERVAL '1' SECOND"
 const tumble = (table: string, seconds = 10, time = 'ts') =>
@@ -103,7 +112,7 @@ it('joins the latest rows of a compacted topic, or their versions at the time of
   )
   const { rows, status } = await printed(
     client,
-    `CREATE TABLE orders (currency STRING, now AS PROCTIME(), ${TIMED}) ${BOUNDED};
+    `${SKIPPING} CREATE TABLE orders (currency STRING, now AS PROCTIME(), ${TIMED}) ${BOUNDED};
     CREATE TABLE rates (currency STRING PRIMARY KEY NOT ENFORCED, rate INT,
       since TIMESTAMP_LTZ(3) METADATA FROM 'timestamp', WATERMARK FOR since AS since) ${BOUNDED};
     CREATE VIEW priced AS SELECT o.ts, r.* FROM orders o

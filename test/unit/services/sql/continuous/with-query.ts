@@ -23,6 +23,7 @@ import { rangeOf } from '../../../../../src/services/state/read-state.ts'
 import { clientOf } from '../../../client/with-client.ts'
 
 export const BOUNDED = "WITH ('scan.bounded.mode' = 'latest-offset')"
+export const SKIPPING = "SET 'ottla.unreadable.topic' = 'unreadable';"
 
 /** `topics` are names with their numbers of partitions. */
 export async function clusterWith(topics: Record<string, number>): Promise<KafkaClient> {
