@@ -98,10 +98,7 @@ async function startPlanned(
   ])
   const { here } = all[0]!
   if (planned.registries.length === 0) await here.startRegistry(observedHttp(onRequest))
-  const [first] = here.brokers
-  const addresses = plan.whole
-    ? [plan.whole.brokers.join()]
-    : clientPorts(first!.broker!).map((it) => it.address)
+  const addresses = readyAddressesOf(here)
   readyFile.write(addresses)
   const registry = registries?.urls[0]
   return {
@@ -109,11 +106,7 @@ async function startPlanned(
     planned,
     addresses,
     serviceUrls: { ...here.serviceUrls, ...(registry && { registry }) },
-    ownAddresses: [
-      ...addresses.flatMap((it) => it.split(',')),
-      ...all.flatMap(addressesOf),
-      ...(registries?.urls ?? []),
-    ],
+    ownAddresses: [...all.flatMap(addressesOf), ...(registries?.urls ?? [])],
     failed,
     hasHadClient: async () =>
       firstClient.hasCome ||
@@ -129,10 +122,16 @@ async function startPlanned(
   }
 }
 
+function readyAddressesOf({ plan, brokers: [first] }: NodesHere): string[] {
+  if (plan.whole) return [plan.whole.brokers.join()]
+  return clientPorts(first!.broker!).map((it) => it.address)
+}
+
 function addressesOf({ here }: CommandNodes): string[] {
   const listeners = here.brokers.flatMap(({ broker }) => broker?.listeners ?? [])
   const registries = here.services.flatMap(({ urls }) => urls.registry ?? [])
-  return [...listeners.map(({ host, port }) => hostPort(host, port)), ...registries]
+  const bound = listeners.map(({ host, port }) => hostPort(host, port))
+  return [...readyAddressesOf(here).flatMap((it) => it.split(',')), ...bound, ...registries]
 }
 
 /** Reports whether the program can act on the nodes with `ottla cluster`. */
