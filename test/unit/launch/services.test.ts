@@ -124,7 +124,7 @@ describe('services of a cluster', () => {
     }
     const cluster = await closing(startCluster(options))
     const urls = cluster.nodes.map((node) => node.schemaRegistryUrl)
-    expect([new Set(urls).size, cluster.schemaRegistryUrl]).toEqual([3, urls[0]])
+    expect(new Set([...urls, cluster.schemaRegistryUrl]).size).toBe(4)
     for (const [index, url] of urls.entries()) {
       expect(await register(url, `s${index}`)).toMatchObject({ id: index + 1 })
     }
