@@ -137,7 +137,13 @@ const GROUPS: Record<string, readonly Case[]> = {
 }
 
 async function ours({ record: given, converter, transform }: Case) {
-  const record = transform ? transformOf(transform.className, transform.config)(given) : given
+  // Debezium drops truncates by default.
+  const own = transform?.className === EXTRACT_NEW_RECORD_STATE && {
+    'ottla.drop.truncates': 'true',
+  }
+  const record = transform
+    ? transformOf(transform.className, { ...transform.config, ...own })(given)
+    : given
   if (record === undefined) return null
   const { toBytes } = await converterOf(converter.className, converter.config)
   const textOf = (bytes: Buffer | null) => bytes?.toString() ?? null

@@ -11,7 +11,12 @@ import { freePort } from '../servers/readiness.ts'
 import { type Settings, testSettings } from '../servers/server.ts'
 import { until } from '../servers/until.ts'
 
-export const PARQUET = { 'format.class': 'io.confluent.connect.s3.format.parquet.ParquetFormat' }
+/** Parquet with its own types, which may change. whole-folders.ts checks the defaults. */
+export const PARQUET = {
+  'format.class': 'io.confluent.connect.s3.format.parquet.ParquetFormat',
+  'ottla.parquet.portable.types': 'false',
+  'ottla.parquet.on.type.change': 'allow',
+}
 export const PLAIN_JSON = { 'value.converter.schemas.enable': 'false' }
 
 interface Worker {
