@@ -1,3 +1,4 @@
+import { timestampText } from '../../data/times.ts'
 import { ConnectError } from '../../errors.ts'
 import { type Catalog, nameOf } from './catalog.ts'
 import type { CatchUp } from './catch-up.ts'
@@ -92,7 +93,7 @@ export class ChangeStream {
   #checkTruncate({ table, transaction }: Change): void {
     const { settings, history } = this.#source
     if (!settings.refusesTruncates || history.gaps.stale.areMeant(table.description)) return
-    const time = new Date(transaction.time.ms).toISOString()
+    const time = `${timestampText(transaction.time.ms, 3)}Z`
     throw new ConnectError(
       `The transaction ${transaction.id} has truncated ${nameOf(table.description)} at ${time}, and ` +
         `the topic ${table.topic} and its copies still have the rows. To send truncates, set ` +
