@@ -107,7 +107,9 @@ export function describePairs(pattern: RegExp): void {
       for (const name of refused) {
         it(`${name}: ${whyRefused(entry, name)}`, async () => {
           const { flags, library } = await spellingOf(name, new Place(), entry)
-          const [field] = Object.keys(Object(library.properties ?? library))
+          // Of the services, an added broker takes only the registry.
+          const fields = Object.keys(Object(library.properties ?? library))
+          const field = fields.find((it) => it !== 'schemaRegistry')
           const word = entry.kind === 'command' ? flags.split(' ')[0] : field
           // What follows a semicolon is advice, which may list other options.
           await expect(start(entry, [name])).rejects.toThrow(new RegExp(`^[^;]*${word}\\b`))

@@ -47,7 +47,8 @@ export const REFUSED: readonly (readonly [string[], string[], string])[] = [
   [ADMIN, ['host', 'port'], 'an added broker gets a free port beside the first one'],
   [ADMIN, ['data-dir', 'init', 'ssl.keystore.location'], 'callers may not name files'],
   [ADMIN, ['memory'], 'an added broker is always in memory'],
-  [ADMIN, ['with', 'dev', 'rack', 'replication-factor'], 'properties has its keys'],
+  [ADMIN, ['with'], 'it takes schemaRegistry, and properties has the keys of other services'],
+  [ADMIN, ['dev', 'rack', 'replication-factor'], 'properties has its keys'],
   [ADMIN, ['like', 'chaos', 'seed', 'chaos-without'], 'it is inherited, or set in properties'],
   [
     ADMIN,
