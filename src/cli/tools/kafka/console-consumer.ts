@@ -72,6 +72,7 @@ export const command: KafkaTool = {
     const format = messageFormatter(formatting, options.one('formatter'))
     const partition = options.number('partition')
     const client = await context.connect(options.one('bootstrap-server'), properties)
+    let hasSkipped = false
     const consumer = new Consumer(client, {
       topics,
       partitions: partition === undefined ? undefined : [partition],
@@ -79,7 +80,10 @@ export const command: KafkaTool = {
       isolation: isolationOf(options.one('isolation-level') ?? properties.get('isolation.level')),
       groupId: groupOf(options, properties),
       onPostponed: (down) => context.complain(`Waiting for: ${[...down.keys()].join(', ')}`),
-      onUnreadable: (batch) => context.terminal.complain(`Skipped: ${describeUnreadable(batch)}\n`),
+      onUnreadable: (batch) => {
+        hasSkipped = true
+        context.terminal.complain(`Skipped: ${describeUnreadable(batch)}\n`)
+      },
     })
     const processed = { count: 0 }
     try {
@@ -88,6 +92,9 @@ export const command: KafkaTool = {
       await consumer.close()
       context.terminal.complain(`${ToolPhrase.recordsRead(processed.count)}\n`)
       if (options.has('enable-systest-events')) context.print('shutdown_complete')
+    }
+    if (hasSkipped && !options.has('skip-message-on-error')) {
+      throw new ToolFailure('Not all records could be read; --skip-message-on-error accepts that.')
     }
   },
 }

@@ -11,7 +11,7 @@ import { listTopics } from '../../../client/topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import { ageOf, TIME_FORMS, timeOf } from '../moments.ts'
+import { TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { awaitProvider } from './await-provider.ts'
 import { type ClientCommand, partitionNumbers } from './command.ts'
@@ -51,7 +51,7 @@ export const command: ClientCommand = {
         exit: { short: 'e', doc: 'stop at the end of the topic' },
         until: {
           argument: 'WHERE',
-          doc: 'like --exit, and stop before this offset or time; with an age and no --group, --from defaults to start',
+          doc: 'like --exit, and stop before this offset or time; without --group, --from defaults to start',
         },
         regex: { doc: 'the topics are regular expressions' },
         group: { short: 'g', argument: 'GROUP', doc: 'read as a member of this group' },
@@ -86,9 +86,6 @@ async function consume(
   const isBeforeEnd = (at: Position) => at.offset < (limits.get(partitionKey(at)) ?? 0)
   const isWanted = (record: ReceivedRecord) => until === undefined || isBeforeEnd(record)
   const isFromEnd = reading.start === 'latest' && reading.groupId === undefined
-  if (until !== undefined && isFromEnd) {
-    complain('ottla: reading begins at the end; --from start shows the records before --until')
-  }
   const tell = transactionTeller(context)
   let hasSkipped = failures.size > 0
   const consumer = new Consumer(client, {
@@ -175,8 +172,7 @@ function startOf(options: ParsedOptions, nowMs: number): Start {
   if (last !== undefined) return { last }
   const word = options.has('from-beginning') ? 'start' : options.one('from')
   if (word !== undefined) return placeOf(word, 'from', nowMs)
-  const endsInThePast = ageOf(options.one('until') ?? '') !== undefined
-  return endsInThePast && !options.has('group') ? 'earliest' : 'latest'
+  return options.has('until') && !options.has('group') ? 'earliest' : 'latest'
 }
 
 function placeOf(word: string, option: string, nowMs: number): Start {

@@ -354,11 +354,7 @@ describe('times', () => {
     expect(await values('consume aged --from 3h30m -e')).toEqual(['0h', '3h'])
     expect(await values('consume aged --from 9999w --until 2d')).toEqual(['72h'])
     expect(await values('consume aged --until 4h')).toEqual(['5h', '72h'])
-    expect(await ottla('consume aged --until 1')).toEqual({
-      code: 0,
-      stdout: '',
-      stderr: expect.stringContaining('--from start shows'),
-    })
+    expect(await values('consume aged --until 1')).toContain('72h')
   })
 
   it('so do group seek, topic trim and keys in milliseconds', async () => {

@@ -55,9 +55,10 @@ describe('stored batches that cannot be read', () => {
 
   it('are reported by kafka-console-consumer', async () => {
     const line = `kafka-console-consumer --topic t --from-beginning --max-messages 3 --bootstrap-server ${broker.bootstrapServers}`
-    const { stdout, stderr } = await tool(line.split(' '))
-    expect(stdout).toBe('before\ndeclared\nafter\n')
+    const { code, stdout, stderr } = await tool(line.split(' '))
+    expect([code, stdout]).toEqual([1, 'before\ndeclared\nafter\n'])
     expect(stderr).toContain(JUNK)
+    expect((await tool([...line.split(' '), '--skip-message-on-error'])).code).toBe(0)
   })
 
   it.each([
