@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { listOffsets, OffsetTime } from '../../../../src/client/offsets.ts'
 import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
@@ -79,6 +80,19 @@ describe('ottla consume', () => {
     })
     await ending
   })
+})
+
+it('the largest timestamp is not found at a marker before an open transaction', async () => {
+  const begin = await transactionsIn('timed')
+  await (await begin('a')).commit()
+  const open = await begin()
+  const record = { topic: 'timed', key: null, value: null, timestampMs: Date.now() + 60_000 }
+  await (await open.send(record)).delivery
+  const client = await clusterClient(`127.0.0.1:${broker.port}`)
+  onTestFinished(() => client.close())
+  const question = [{ topic: 'timed', partition: 0, time: OffsetTime.maxTimestamp }]
+  expect(await listOffsets(client, question, 'read_committed')).toMatchObject([{ offset: -1 }])
+  expect(await listOffsets(client, question)).toMatchObject([{ offset: 2 }])
 })
 
 it('ottla group seek sorts its partitions', async () => {
