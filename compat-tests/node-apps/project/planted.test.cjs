@@ -46,7 +46,8 @@ for (const [wait, expectNoInvoice] of Object.entries(WAITS)) {
       let tries = 0
       let hasEnded = false
       let stopping
-      const stop = () => (stopping ??= app.stop())
+      // Platformatic's client rejects a stop that meets the error of its handler.
+      const stop = () => (stopping ??= Promise.allSettled([app.stop()]))
       const handle = async (value, send) => {
         if (`${value}` !== 'gift' || hasEnded) return
         const bill = () => hasEnded || send(value)
