@@ -107,12 +107,15 @@ const implementations: Implementations = {
       const wanted = { count, where, ...reading }
       const wait: WaitForNoRecord | undefined = Reflect.get(broker, WAIT_FOR_NO_RECORD)
       const idle = optionsIn(options, WAIT_FOR_IDLE)
-      const found =
+      const seen =
         wait === undefined || options.timeoutMs === 0
           ? await broker.waitForRecords(topic, { timeoutMs, ...wanted }).catch(noneAtTimeout)
           : await wait.call(broker, topic, wanted, idle, spareMsOf(this))
       // This throws if the topic is missing or unreadable, where `not` would prove nothing.
       await broker.records(topic, { ...reading, limit: 0 })
+      // The last look of the wait may have met a partition without a leader.
+      const found =
+        seen.length > 0 ? seen : await broker.waitForRecords(topic, { ...wanted, count: 0 })
       return { pass: found.length >= count, message: () => foundText(topic, found) }
     }
     const check = async (): Promise<Verdict> => {
