@@ -297,8 +297,9 @@ it('not.toReceiveRecord takes its whole quiet time in a test that has none to sp
 })
 
 it('the matcher leaves a test some of its time, whatever its hooks have taken', () => {
-  const spareAfter = (usedMs: number) =>
-    spareMsOf({ task: { timeout: 3_001_000, result: { startTime: Date.now() - usedMs } } })
-  const spare = [0, 1_500_000, 4_000_000].map((usedMs) => Math.round(spareAfter(usedMs) / 100_000))
+  const starts = [Date.now(), Date.now() - 1_500_000, Date.now() - 4_000_000]
+  const spare = starts.map((startTime) =>
+    Math.round(spareMsOf({ task: { timeout: 3_001_000, result: { startTime } } }) / 100_000),
+  )
   expect(spare).toEqual([20, 10, 20])
 })
