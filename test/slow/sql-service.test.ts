@@ -102,7 +102,7 @@ describe('the SQL service of a broker with users', () => {
 
   it('has the notices of a result that is cut', async () => {
     await broker.produce('hidden', [...orders(1), { value: 'no JSON' }])
-    expect(await answerOf('admin', '{"sql": "SELECT id FROM hidden", "maxRows": 1}')).toMatchObject(
+    expect(await answerOf('admin', '{"sql": "SELECT * FROM hidden", "maxRows": 1}')).toMatchObject(
       {
         isTruncated: true,
         notices: [expect.stringContaining('1 record has a value that is not JSON')],

@@ -13,7 +13,7 @@ const folder = mkdtempSync(join(tmpdir(), 'ottla-sql-command-'))
 let broker: EmbeddedBroker
 const sql = (args: readonly string[], given?: ToolInput) =>
   tool(['sql', ...args, '-b', broker.bootstrapServers], given)
-const QUERY = 'select id, note from notes'
+const QUERY = 'select id, note from notes where _unreadable is null or offset = 3'
 
 beforeAll(async () => {
   broker = await startBroker({ schemaRegistry: true })
@@ -42,6 +42,18 @@ describe('ottla sql', () => {
       '',
     ])
     expect(stderr).toMatch(/^ottla: notes: 1 record has a value that is not JSON .*offset 3/)
+  })
+
+  it('fails at a record without fields, and names the condition that goes on', async () => {
+    const stderr = expect.stringMatching(/offset 3\); WHERE _unreadable IS NULL/)
+    expect(await sql(['select sum(id) from notes'])).toMatchObject({ code: 1, stdout: '', stderr })
+  })
+
+  it('writes a sum to Parquet with all digits', async () => {
+    const file = join(folder, 'sum.parquet')
+    const sum = 'select sum(id) + 1 as n from notes where offset < 3'
+    await sql([sum, '-o', 'parquet', '--output-file', file])
+    expect((await sql([`from '${file}'`, '-o', 'csv'])).stdout).toBe('n\n9007199254740995\n')
   })
 
   it('cuts long texts only on a terminal', async () => {

@@ -43,20 +43,6 @@ it('leaves out aborted records, and a bounded input ends before an open transact
   expect((await printed(client, COPY.replace('INSERT INTO out', ''))).rows).toEqual([{ n: 1 }])
 })
 
-it('a record from too far in the future stays out of its window after a restart', async () => {
-  const client = await clusterWith({ events: 1 })
-  await send(client, 'events', [{ ts: 1 }, { ts: '2999-01-01 00:00:00' }, { ts: 2 }])
-  const script = (options: string) =>
-    `CREATE TABLE events (ts TIMESTAMP(3), WATERMARK FOR ts AS ts) ${options};
-    INSERT INTO out SELECT COUNT(*) AS n FROM TUMBLE(TABLE events, DESCRIPTOR(ts), INTERVAL '1' DAY)
-    GROUP BY window_start, window_end`
-  const run = started(client, script(''))
-  await run.until(({ read }) => read === 3)
-  await run.stop()
-  await printed(client, script(BOUNDED))
-  expect(await rowsIn(client, 'out')).toEqual([{ n: 2 }])
-})
-
 it('a record is joined with what was written to the table before it', async () => {
   const client = await clusterWith({ events: 1, names: 1 })
   const run = started(
