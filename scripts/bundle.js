@@ -36,13 +36,12 @@ const external = Object.keys(optionalDependencies)
 /**
  * Without the package `long`, protobufjs uses numbers for int64, as the sources expect. `long`
  * would also compile a WebAssembly module at every start. pg needs neither its native binding nor
- * the sockets of Cloudflare. Scripts do not get the commands for which just-bash has `turndown` and
- * `diff`.
+ * the sockets of Cloudflare.
  */
 const withoutExtras = {
   name: 'without extras',
   setup: ({ onResolve, onLoad }) => {
-    onResolve({ filter: /^(long|pg-native|pg-cloudflare|turndown|diff)$/ }, ({ path }) => ({
+    onResolve({ filter: /^(long|pg-native|pg-cloudflare)$/ }, ({ path }) => ({
       path,
       namespace: 'absent',
     }))
@@ -76,18 +75,11 @@ const withoutPinoStreams = {
  * and WebSocket, kept out of the main bundle so that they are loaded only when needed.
  */
 const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'csv-parse', 'ws', 'yaml']
-/** The shell for the scripts of Compose files. Its entry for browsers cannot reach the machine. */
-const SHELL = 'just-bash/browser'
-/** The packages that this entry has inside itself, where the bundler cannot see them. */
-const IN_SHELL = [
-  ...['re2js-in-shell', 'file-type', 'strtok3', 'token-types', 'uint8array-extras'],
-  ...['@tokenizer/inflate', '@borewit/text-codec', 'ieee754', 'debug', 'ms'],
-]
 const librariesApart = {
   name: 'libraries beside this file',
   setup: ({ onResolve }) =>
-    onResolve({ filter: new RegExp(`^(${[...APART, SHELL].join('|')})$`) }, ({ path }) => ({
-      path: `./${path.split('/')[0]}.js`,
+    onResolve({ filter: new RegExp(`^(${APART.join('|')})$`) }, ({ path }) => ({
+      path: `./${path}.js`,
       external: true,
     })),
 }
@@ -292,13 +284,6 @@ const bundles = await Promise.all([
   ),
   build({
     ...options,
-    plugins: [withoutExtras],
-    entryPoints: [SHELL],
-    outfile: 'dist/just-bash.js',
-    logOverride: { ...options.logOverride, 'import-is-undefined': 'silent' },
-  }),
-  build({
-    ...options,
     entryPoints: ['src/cli/commands/first-port.ts'],
     outfile: 'dist/first-port.js',
   }),
@@ -411,7 +396,6 @@ writeDeclarations(root, `${root}/dist`, {
 const inputs = new Set([
   ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
   ...pageSources,
-  ...IN_SHELL.map((name) => `node_modules/${name}/package.json`),
 ])
 const packages = packagesOf(root, [...inputs])
 writeFileSync(`${root}/dist/LICENSES.txt`, licensesOf(packages, `${root}/scripts/notices`))

@@ -9,10 +9,11 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { UsageError } from '../../src/cli/usage-error.ts'
 import { planned } from '../../test/unit/cli/compose/planned.ts'
 
 const TEXT_TOOLS =
-  'bash echo cat grep sed awk cut tr sort uniq head wc seq xargs basename dirname env tee rm mkdir touch expr ls find date paste tac'
+  'bash echo cat grep sed awk cut tr sort uniq head wc seq xargs basename dirname env tee rm mkdir touch expr ls find date paste tac printf'
 const TOOLS = ['kafka-topics', 'kafka-topics.sh', 'kafka-configs', 'kafka-configs.sh', 'rpk']
 /** The programs that wait, or that ask whether a service is up. They succeed at once. */
 const IDLE = ['sleep', 'nc', 'cub', 'curl', 'kafka-broker-api-versions', 'kafka-server-start']
@@ -33,6 +34,7 @@ export function installStandIns(bin: string): void {
   for (const name of TOOLS)
     write(name, readFileSync(new URL('stand-in.sh', import.meta.url), 'utf8'))
   for (const name of IDLE) write(name, 'exit 0')
+  write('wget', 'exit 1')
   write('timeout', 'shift; exec "$@"')
   write('tail', `[ "$1" = -f ] || exec ${programAt('tail')} "$@"`)
 }
@@ -80,14 +82,16 @@ export function topicsIn({ topics }: Awaited<ReturnType<typeof planned>>): strin
     .sort()
 }
 
-export async function topicsOfOttla(files: Files) {
+/** Resolves to the topics, or to the message with which the start fails. */
+export async function topicsOfOttla(files: Files): Promise<string[] | string> {
   const setup = {
     ...{ image: 'apache/kafka', command: 'bash setup.sh', environment: VARIABLES },
     ...{ volumes: ['.:/work'], working_dir: '/work' },
   }
   const mounted = Object.entries(files).map(([name, text]) => [`/app/${name}`, Buffer.from(text)])
   const text = JSON.stringify({ services: { kafka: { image: 'apache/kafka' }, setup } })
-  const plan = await planned(text, { files: Object.fromEntries(mounted) })
-  const warnings = plan.notes.split('\n').filter((line) => line.startsWith('warning'))
-  return { topics: topicsIn(plan), warnings }
+  return planned(text, { files: Object.fromEntries(mounted) }).then(topicsIn, (error: unknown) => {
+    if (error instanceof UsageError) return error.message
+    throw error
+  })
 }

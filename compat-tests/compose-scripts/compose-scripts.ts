@@ -1,5 +1,5 @@
 // Compares the topics that `--compose` finds in setup scripts with those that the real bash makes.
-import { deepEqual, match, notDeepEqual } from 'node:assert/strict'
+import { deepEqual, match, notDeepEqual, ok } from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,6 +12,7 @@ import {
   topicsOfBash,
   topicsOfOttla,
 } from './both-shells.ts'
+import { randomCalls } from './random-call.ts'
 import { randomScripts } from './random-script.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'ottla-scripts-'))
@@ -28,33 +29,48 @@ for (const text of cases) {
     .map((part) => [part.slice(0, part.indexOf('\n')), part.slice(part.indexOf('\n') + 1)])
   const files = { 'setup.sh': script, ...Object.fromEntries(others) }
   await check('admin', title, async () => {
-    const { topics, warnings } = await topicsOfOttla(files)
-    const line = script.split('\n').findIndex((it) => it.endsWith('# warns')) + 1
-    if (line > 0) return match(warnings.join('\n'), new RegExp(`setup\\.sh line ${line}: `))
+    const topics = await topicsOfOttla(files)
+    const line = script.split('\n').findIndex((it) => it.endsWith('# refused')) + 1
+    if (line > 0) return match(String(topics), new RegExp(`^/app/setup\\.sh line ${line}: `))
     const expected = ofBash(files)
     notDeepEqual(expected, [])
-    deepEqual({ topics, warnings }, { topics: expected, warnings: [] })
+    deepEqual(topics, expected)
   })
 }
 
-await check('admin', 'calls that differ from those of the real tools get a warning', async () => {
-  const calls = readFileSync(new URL('differing.txt', import.meta.url), 'utf8')
-  for (const call of calls.trimEnd().split('\n')) {
-    const make = `kafka-topics --create --topic "x$(tr -c a-zA-Z0-9 _ < out)"`
-    const files = { 'setup.sh': `${call} > out\n${make}\n`, list: 'a.b:10\n cc 9\n' }
-    const { topics, warnings } = await topicsOfOttla(files)
-    notDeepEqual(topics, ofBash(files), `${call} is imitated well`)
-    match(warnings.join('\n'), /setup\.sh line 1: /, `${call} gets no warning`)
+/** Compares scripts that are not refused, which at least the `share` of them must be. */
+async function compare(scripts: readonly string[], share: number): Promise<void> {
+  let followed = 0
+  for (const script of scripts) {
+    const files = { 'setup.sh': script, list: 'a.b:10\n cc 9\n\n#A,b,,c \nab-ab:x:' }
+    const topics = await topicsOfOttla(files)
+    if (typeof topics === 'string')
+      match(topics, /^\/app\/setup\.sh line \d+: .*--skip-setup setup/)
+    else {
+      deepEqual({ topics, script }, { topics: ofBash(files), script })
+      followed++
+    }
   }
+  ok(followed >= share * scripts.length, `only ${followed} of ${scripts.length} are followed`)
+}
+
+/** Returns a script that puts the output and the status of a call into the name of a topic. */
+function showing(call: string): string {
+  const letters = String.raw`tr ' \t\n:,#&/\\*?=%|["+^$(){}' STNCMHALBXQEPIJDUVWYZFG < out | tr ']' K`
+  return `{\n${call}\n} > out\nstatus=$?\nkafka-topics --create --topic "x$(${letters})-$status"\n`
+}
+
+await check('admin', 'calls on which imitations go wrong are right or refused', async () => {
+  const calls = readFileSync(new URL('differing.txt', import.meta.url), 'utf8')
+  await compare(calls.trimEnd().split('\n').map(showing), 0)
 })
 
 const seed = Number(process.env['OTTLA_TEST_SEED'] ?? 1)
-const count = Number(process.env['OTTLA_TEST_RUNS'] ?? 150)
+const count = Number(process.env['OTTLA_TEST_RUNS'] ?? 300)
 await check('admin', `${count} random scripts of the seed ${seed}`, async () => {
-  for (const script of await randomScripts(seed, count)) {
-    const files = { 'setup.sh': script }
-    const { topics } = await topicsOfOttla(files)
-    deepEqual({ topics, script }, { topics: ofBash(files), script })
-  }
+  await compare(await randomScripts(seed, count), 0.6)
+})
+await check('admin', `${5 * count} random words and calls of the seed ${seed}`, async () => {
+  await compare((await randomCalls(seed, 5 * count)).map(showing), 0.6)
 })
 rmSync(home, { recursive: true })

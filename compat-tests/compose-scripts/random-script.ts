@@ -16,8 +16,27 @@ const test = fc.oneof(
   word.map((it) => `kafka-topics --list | grep -qx ${it}`),
   word.map((it) => `make ${it}`),
 )
+/** Ottla cannot know these results, so it is right only if they decide nothing. */
+const unknown = fc.constantFrom('curl -s up', 'wget -q down', '[ "$(expr 1 + 1)" = 2 ]')
+const doubtful = fc
+  .tuple(
+    unknown,
+    fc.constantFrom('&&', '||'),
+    fc.constantFrom(
+      'v=u',
+      'n=7',
+      'other=1',
+      'echo waiting',
+      'exit 0',
+      'set -e',
+      'list+=(u)',
+      'true',
+    ),
+  )
+  .map((parts) => `{ ${parts.join(' ')}; } || true`)
 const plain = fc.oneof(
-  test,
+  { arbitrary: test, weight: 3 },
+  fc.oneof(doubtful, test, test),
   fc.constantFrom('n=$((n + 1))', 'list+=("w$n")', 'set -e', 'set +e', 'set -o pipefail'),
   word.map((it) => `v=${it}`),
   word.map((it) => `run make ${it}-$n $((n + 2))`),
@@ -39,6 +58,9 @@ const { block } = fc.letrec<{ block: string; command: string }>((tie) => {
     (_, one) => `printf 'k\\nl\\n' | while read -r v; do\n${one}\ndone`,
     (_, one) => `while read -r v; do\n${one}\ndone <<END\nh$n\ni\nEND`,
     (_, one, other) => `case $v in\na | x)\n${one}\n;;\n*)\n${other}\n;;\nesac`,
+    (_, one) =>
+      `for ((i${one.length} = 0; i${one.length} < 2; i${one.length}++)); do\n${one}\ndone`,
+    (_, one) => `for try in 1 2; do\ncurl -s up && break\nsleep 1\ndone\n${one}`,
     (_, one) => `(\n${one}\n)`,
     (is, one) => `f${one.length}() {\nlocal v=m\n${is} || return\n${one}\n}\nf${one.length}`,
   )
@@ -51,5 +73,11 @@ const { block } = fc.letrec<{ block: string; command: string }>((tie) => {
 export async function randomScripts(seed: number, count: number): Promise<string[]> {
   const script = fc.tuple(fc.constantFrom('', 'set -e', 'set -euo pipefail'), block, block)
   const samples = await fc.sample(script, { seed, numRuns: count })
-  return samples.map((parts) => `${PRELUDE}${parts.join('\n')}\nmake "last-$v-$n"\n`)
+  return samples.map((parts) => {
+    const text = parts.join('\n')
+    // Ottla takes it that no unknown status makes a script give up.
+    const body = /^set -e/m.test(text) ? text.replace(/^.* \|\| true$/gm, ':') : text
+    // In a subshell, a script may give up without failing the start.
+    return `${PRELUDE}(\n${body}\nmake "last-$v-$n"\n)\n`
+  })
 }

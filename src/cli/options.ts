@@ -43,6 +43,7 @@ export interface StartFlags {
   readonly composeFiles: readonly string[]
   readonly envFiles: readonly string[]
   readonly profiles: readonly string[]
+  readonly skippedSetups: readonly string[]
   readonly inProcess: boolean
   readonly host: string | undefined
   readonly port: number | undefined

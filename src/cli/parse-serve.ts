@@ -136,6 +136,7 @@ function flagsOf(command: StartCommand, parsed: ParsedOptions): StartFlags {
     composeFiles: parsed.all('compose'),
     envFiles: parsed.all('env-file'),
     profiles: parsed.all('profile'),
+    skippedSetups: parsed.all('skip-setup'),
     inProcess: parsed.has('in-process'),
     host: one('host'),
     port: parsed.numberBetween(portOption ?? 'port', 0, lastPort),
@@ -167,7 +168,7 @@ function flagsOf(command: StartCommand, parsed: ParsedOptions): StartFlags {
     keptNames: parsed.all('keep-env'),
     detach: parsed.has('detach'),
   }
-  for (const name of ['env-file', 'profile'].filter((each) => parsed.has(each))) {
+  for (const name of ['env-file', 'profile', 'skip-setup'].filter((each) => parsed.has(each))) {
     if (!parsed.has('compose')) throw new UsageError(`--${name} needs --compose`)
     if (parsed.all(name).includes('')) throw new UsageError(`--${name} needs a value`)
   }

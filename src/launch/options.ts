@@ -55,6 +55,11 @@ export const OPTIONS = {
     doc: 'with --compose: also use the services of this profile; repeatable',
     refused: ONE_NODE,
   },
+  'skip-setup': {
+    argument: 'SERVICE',
+    doc: "with --compose: leave out what this service's commands do to a cluster; repeatable",
+    refused: ONE_NODE,
+  },
   env: {
     short: 'e',
     argument: 'NAME',

@@ -216,14 +216,6 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       expect((await project.start(...run).end()).code).toBe(0)
     },
 
-    async 'just-bash.js'() {
-      const init = '{image: alpine, command: [sh, -c, "rpk topic create t$$((1 + 1))"]}'
-      const services = `services: {kafka: {image: apache/kafka}, init: ${init}}`
-      writeFileSync(project.path('compose.yaml'), services)
-      const run = ['run', '--compose', 'compose.yaml', '--', process.execPath, '-e', '']
-      expect((await project.start(...run).end()).stderr).toContain('topics from init: t2\n')
-    },
-
     async 'ws.js'() {
       const { http } = await serve('--with=http')
       const socket = new WebSocket(`${http}/v1/websocket`)

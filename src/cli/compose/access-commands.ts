@@ -41,7 +41,7 @@ const ANY_ENTRY = {
   permissionType: Permission.ANY,
 }
 
-export function kafkaAcls(args: readonly string[], { cluster, place }: Target): Answer {
+export function kafkaAcls(args: readonly string[], { cluster, place, service }: Target): Answer {
   const options = parseOptions({ ...CONNECTION, ...aclOptions }, args, { abbreviates: true })
   if (!options.has('add') && !options.has('remove')) return OPAQUE
   requireResources(options)
@@ -53,7 +53,7 @@ export function kafkaAcls(args: readonly string[], { cluster, place }: Target): 
       for (const it of acls.length > 0 ? acls : [{ ...resource, ...ANY_ENTRY }])
         cluster.removeAcls(it)
     } else if (acls.length === 0) throw new UsageError('it names no principal')
-    else cluster.addAcls(acls, place)
+    else cluster.addAcls(acls, { place, service })
   }
   return DONE
 }
@@ -121,7 +121,7 @@ export function rpkCreateUser(options: ParsedOptions, { cluster }: Target): Answ
   return DONE
 }
 
-export function rpkCreateAcls(options: ParsedOptions, { cluster, place }: Target): Answer {
+export function rpkCreateAcls(options: ParsedOptions, { cluster, place, service }: Target): Answer {
   const listed = (name: string) => options.all(name).flatMap((text) => text.split(','))
   const patternType = patternOf(options.one('resource-pattern-type') ?? 'literal')
   const named = (name: string, resourceType: number) =>
@@ -151,7 +151,7 @@ export function rpkCreateAcls(options: ParsedOptions, { cluster, place }: Target
   ) {
     throw new UsageError('it needs a principal, an operation and a resource')
   }
-  cluster.addAcls(acls, place)
+  cluster.addAcls(acls, { place, service })
   return DONE
 }
 

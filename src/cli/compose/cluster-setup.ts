@@ -15,8 +15,13 @@ export class ClusterSetup {
   readonly users: ScramUser[] = []
   readonly #acls = new Map<string, Acl>()
   readonly #quotas = new Map<string, DeclaredQuota>()
-  /** The place of the first command that adds an ACL. */
-  aclPlace: string | undefined
+  /** The first command that adds an ACL. */
+  aclSource: { readonly place: string; readonly service: string } | undefined
+
+  /** A number that changes with the number of topics, users, ACLs or quotas. */
+  get changes(): number {
+    return this.topics.size + this.users.length + this.#acls.size + this.#quotas.size
+  }
 
   get acls(): Acl[] {
     return [...this.#acls.values()]
@@ -33,11 +38,11 @@ export class ClusterSetup {
     return true
   }
 
-  addAcls(acls: readonly Acl[], place: string): void {
+  addAcls(acls: readonly Acl[], source: ClusterSetup['aclSource']): void {
     if (acls.some(({ resourceName }) => resourceName === '')) {
       throw new UsageError('the name of a resource is empty')
     }
-    this.aclPlace ??= place
+    this.aclSource ??= source
     for (const acl of acls) this.#acls.set(aclKey(acl), acl)
   }
 

@@ -6,15 +6,18 @@ import { parseEnvFile, type Variable } from './interpolation.ts'
 import { type Definitions, isFile, type Project, pathIn, textOf, valuesOf } from './project.ts'
 import { type PublishedPort, portFields, publishedPorts } from './published-ports.ts'
 import { isToolCall } from './shell/programs.ts'
-import { type CommandLine, runCommands } from './shell/run-commands.ts'
+import { runCommands } from './shell/run-commands.ts'
 import {
   type Command,
+  type CommandLine,
   type GivenFiles,
   ScriptRun,
   type ScriptWorld,
   UNKNOWN,
 } from './shell/script.ts'
 import { elementsOf, type ReadFile, readText, refusal, type Value } from './values.ts'
+
+const INIT_FOLDER = '/docker-entrypoint-initdb.d'
 
 /** Returns the names in a folder of this machine, or undefined if it is none. */
 export type ListFolder = (path: string) => readonly string[] | undefined
@@ -98,7 +101,7 @@ export class Container {
 
   /** Follows all commands of the service, also those of its health check and of `post_start`. */
   async runAll(world: CommandWorld): Promise<ScriptRun> {
-    const later = this.#laterLines()
+    const later = [...this.#imageLines(world.listFolder), ...this.#laterLines()]
     const usesTools = this.shell.isSetup || this.commands.some(({ words }) => isToolCall(words))
     return usesTools || later.length > 0 ? this.#run(later, world) : this.shell
   }
@@ -106,7 +109,11 @@ export class Container {
   #run(later: readonly CommandLine[], world: CommandWorld): Promise<ScriptRun> {
     const variables = Object.fromEntries([...this.variables].map(([key, it]) => [key, it.value]))
     const cwd = posix.resolve('/', this.workingFolder)
-    const lines = [{ words: this.commandLine, place: this.#commandPlace }, ...later]
+    // The entry point of kcat's image is kcat.
+    const isForKcat =
+      this.commandLine[0]?.startsWith('-') && /k(afka)?cat$/.test(this.images[0] ?? '')
+    const words = isForKcat ? ['kcat', ...this.commandLine] : this.commandLine
+    const lines = [{ words, place: this.#commandPlace }, ...later]
     return runCommands(lines, { files: this.#givenFiles(world.listFolder), variables, cwd }, world)
   }
 
@@ -305,6 +312,14 @@ export class Container {
         text: field('content') ?? file?.source.variables.get(field('environment') ?? ''),
       }
     })
+  }
+
+  /** Returns the mounted scripts that Bitnami's image runs by itself. */
+  #imageLines(listFolder: ListFolder): CommandLine[] {
+    if (!this.images.some((image) => /bitnami\w*\/kafka$/.test(image))) return []
+    const names = this.#givenFiles(listFolder).namesIn(INIT_FOLDER) ?? []
+    const scripts = names.filter((name) => name.endsWith('.sh')).sort()
+    return scripts.map((name) => ({ words: ['bash', `${INIT_FOLDER}/${name}`], place: this.place }))
   }
 
   /** Returns the commands of the health check and of `post_start`. */

@@ -34,7 +34,13 @@ import { located, Notes } from './notes.ts'
 import { type ProjectChoice, readProject } from './project.ts'
 import { type Registry, registryOf, registryService, storeHostsOf } from './registry-service.ts'
 import { type Services, servicesOf } from './services.ts'
-import { type ClusterAt, readCommands, runSetups, type SetupWorld } from './setup-commands.ts'
+import {
+  type ClusterAt,
+  gapRefusal,
+  readCommands,
+  runSetups,
+  type SetupWorld,
+} from './setup-commands.ts'
 import { type ReadFile, refusal } from './values.ts'
 
 const REGISTRY_PORT = 'ottla.schema.registry.port'
@@ -64,6 +70,8 @@ export interface ComposeRequest extends ProjectChoice {
   readonly topics: readonly TopicToCreate[]
   /** The file of --init, for the first cluster. */
   readonly initFile?: string | undefined
+  /** The services of --skip-setup, whose commands change no cluster. */
+  readonly skippedSetups?: readonly string[]
   /** Whether the clusters after the first are left out. */
   readonly isOneCluster: boolean
 }
@@ -139,7 +147,13 @@ async function planProject(request: ComposeRequest, world: ComposeWorld, isLenie
     setups: new Map(groups.map((members) => [members, firstSetup(members)])),
   }
   const setupAt: ClusterAt = (...at) => planning.setups.get(planning.clusterAt(...at)!)!
-  await runSetups(services.active, setupAt, scriptWorld(world), notes)
+  const { skippedSetups = [] } = request
+  const stray = skippedSetups.find((name) => !project.services.has(name))
+  if (stray !== undefined) throw new UsageError(`--skip-setup ${stray}: there is no such service`)
+  notes.list('services whose setup is skipped', ...skippedSetups)
+  const followed = services.active.filter(({ name }) => !skippedSetups.includes(name))
+  const started = new Set(followed).difference(new Set(services.others))
+  await runSetups(followed, started, setupAt, scriptWorld(world), notes)
   const clusters: PlannedCluster[] = []
   const unusable: Unusable[] = []
   for (const members of groups) {
@@ -250,7 +264,7 @@ async function planCluster(
       notes,
     ),
     users: setup.users,
-    rules: rulesOf(setup, nodes, notes),
+    rules: rulesOf(setup, nodes),
     initFile: request?.initFile ?? members.find(({ initFile }) => initFile)?.initFile,
     registries,
   }
@@ -294,16 +308,17 @@ function topicsOf(
 }
 
 function rulesOf(
-  { acls, quotas, aclPlace = '' }: ClusterSetup,
+  { acls, quotas, aclSource }: ClusterSetup,
   nodes: readonly PlannedNode[],
-  notes: Notes,
 ): AccessRules | undefined {
   const lacksAuthorizer = ({ settings }: PlannedNode) =>
     new BrokerConfig(settings).get('authorizer.class.name') === ''
   const isMoot = acls.length > 0 && nodes.filter(({ isBroker }) => isBroker).some(lacksAuthorizer)
-  if (isMoot) notes.warn(aclPlace, 'the ACLs are left out, since a broker has no authorizer')
-  const rules = { acls: isMoot ? [] : acls, quotas }
-  return rules.acls.length + quotas.length > 0 ? rules : undefined
+  if (isMoot && aclSource !== undefined) {
+    const cause = 'a broker has no authorizer, so it would refuse this ACL'
+    throw gapRefusal({ place: aclSource.place, cause }, aclSource.service)
+  }
+  return acls.length + quotas.length > 0 ? { acls, quotas } : undefined
 }
 
 function registriesAt(members: readonly Member[], { registries, clusterAt }: Planning) {

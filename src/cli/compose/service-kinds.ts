@@ -9,6 +9,9 @@ const KAFKA_IMAGE =
   /^(cp-(enterprise-)?kafka|cp-server(-native)?|confluent-local|fast-data-dev|ottla|((apache|bitnami|docker)-)?kafka(-(native|kraft|local|docker|server|broker))?)$/
 const REDPANDA_IMAGE = /^redpanda(-(unstable|nightly))?$/
 const REGISTRY_IMAGE = /^(cp-)?schema-registry$/
+const TOOL_IMAGES = [KAFKA_IMAGE, REDPANDA_IMAGE, /^(cp-)?k(afka)?cat$/]
+/** Words in the names of services that set something up. */
+const SETS_UP = /init|setup|seed|provision|bootstrap|creat|topics?$|acls?$/i
 const KAFKA_PORT = 9092
 const BROKER_VARIABLE =
   /^KAFKA_(CFG_)?((ADVERTISED_)?LISTENERS|ADVERTISED_HOST_NAME|PROCESS_ROLES)$/
@@ -30,6 +33,22 @@ export function kindsOf(all: readonly Container[]): Map<Container, ServiceKind |
 export function usesKafkasTools(container: Container): boolean {
   const { commandLine } = container
   return commandLine.length > 0 && (hasKnownImage(container) || callsTools(container))
+}
+
+/**
+ * Reports whether a service that is not started is there to set up a cluster, and so may use only
+ * programs that are known. `isSetup` says that its commands speak of changes.
+ */
+export function isHelper(container: Container, isSetup: boolean): boolean {
+  const { name, images, commandLine } = container
+  const hasTools = images.some((image) => TOOL_IMAGES.some((it) => it.test(posix.basename(image))))
+  if (commandLine.length > 0 && hasTools && !container.isBuilt) return true
+  if (
+    !SETS_UP.test(name) ||
+    /(^|[^a-z])(ui|connect(or)?s?|schemas?)($|[^a-z])/i.test(`${name} ${images}`)
+  )
+    return false
+  return isSetup || /kafka|redpanda|topic/i.test(name) || (hasTools && commandLine.length > 0)
 }
 
 function callsTools({ commandLine, commands }: Container): boolean {

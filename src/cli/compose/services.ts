@@ -66,10 +66,7 @@ export async function servicesOf(
   for (const container of started) requireUsable(container, notes)
   const others = active.filter((container) => !started.includes(container))
   // The commands of these services may create topics.
-  for (const { unset, problems } of others.filter(usesKafkasTools)) {
-    notes.list(UNSET, ...unset)
-    for (const { message } of problems) notes.warn(message, 'topics may differ')
-  }
+  for (const { unset } of others.filter(usesKafkasTools)) notes.list(UNSET, ...unset)
   const brokers = started.filter(isBroker).map((container) => {
     try {
       const service =
@@ -123,6 +120,8 @@ function requireUsable(container: Container, notes: Notes): void {
       `${name} lacks the settings that ${edit.program} would write, also any for security`,
     )
   }
+  const { unread } = container.shell
+  if (unread) notes.warn(unread.place, `${name} lacks the settings of its script: ${unread.cause}`)
   if (Number(container.field('deploy', 'replicas') ?? container.field('scale')) > 1) {
     notes.list('started once, whatever their replicas', name)
   }

@@ -14,8 +14,9 @@ import { hostsIn } from './broker-service.ts'
 import { ClusterSetup } from './cluster-setup.ts'
 import type { CommandWorld, Container } from './container.ts'
 import { Notes } from './notes.ts'
+import { isHelper } from './service-kinds.ts'
 import { isKafkaTool, isToolCall } from './shell/programs.ts'
-import type { Answer, Command } from './shell/script.ts'
+import type { Answer, Command, Gap } from './shell/script.ts'
 import { UNKNOWN } from './shell/script.ts'
 import {
   FAILED,
@@ -27,8 +28,6 @@ import {
 } from './topic-commands.ts'
 import { refusal } from './values.ts'
 
-/** The most doubts about one service that are shown. */
-const MAX_DOUBTS = 5
 const SERVERS = ['--bootstrap-server', '--zookeeper', '--brokers', '-X']
 const OF_CONNECTION = [
   ...SERVERS,
@@ -39,7 +38,11 @@ const OF_CONNECTION = [
 ]
 /** Matches the commands of Kafka's tools and of rpk that change a cluster. */
 const CHANGES =
-  / --(create|alter|add|add-scram|delete|remove|execute)[ =]|-producer| (topic (create|delete|produce|alter-config|add-partitions)|(acl|user|role) (create|delete)|config (set|import)|quotas (alter|import)) /
+  / --(create|alter|add|add-scram|delete|remove|execute)[ =]|-producer|kafka-delete-records|kafka-mirror-maker| (topic (create|delete|produce|alter-config|add-partitions)|(acl|user|role) (create|delete|update|assign)|topic trim|quotas (alter|import)) /
+/** Matches the commands that change only the settings of brokers. */
+const OF_BROKERS = / config (set|import) | (--entity-type[ =]broker|--broker[ =-])/
+const CHANGERS = /^(kafka-(topics|configs|acls)|rpk)$/
+const READS = / (--list|--describe|list|describe|info|health|consume|start) /
 const RPK_PROTECTS = /(enable_sasl|kafka_enable_authorization|audit_enabled)[ =]true/
 const RPK_OPTIONS = optionTable(
   'X|config-opt= brokers= config= profile= user= password= sasl-mechanism= api-urls= tls-enabled tls-cert= tls-key= tls-truststore= v|verbose d|dry if-not-exists no-confirm regex ' +
@@ -67,9 +70,16 @@ export function readCommands(container: Container, world: SetupWorld): Promise<v
   return container.readCommands({ ...world, tool })
 }
 
+/** Returns the refusal for a line without which a cluster may lack something. */
+export function gapRefusal({ place, cause }: Gap, service: string): UsageError {
+  const way = `To start without what ${service} sets up, add --skip-setup ${service}`
+  return refusal(place, `${service}: ${cause}. ${way}; --topic and --init can make it instead`)
+}
+
 /** Lets the services change their clusters, each after those that it depends on. */
 export async function runSetups(
   containers: readonly Container[],
+  started: ReadonlySet<Container>,
   clusterAt: ClusterAt,
   world: SetupWorld,
   notes: Notes,
@@ -85,19 +95,20 @@ export async function runSetups(
       refused ??= refusalOf(command, name)
       return answerTo(command, name, clusterAt, notes)
     }
-    const { doubts, isSetup } = await container.runAll({ ...world, tool })
+    const { gap, doubt, isSetup } = await container.runAll({ ...world, tool })
     if (refused !== undefined) throw refused
-    // The tools of a broker's image suggest that its unknown script uses them.
-    const mayBeSetup =
-      isSetup ||
-      (/init|setup|topic/i.test(name) &&
-        /kafka|redpanda|cp-server/.test(`${name} ${container.images}`))
-    for (const [place, cause] of mayBeSetup ? [...doubts].slice(0, MAX_DOUBTS) : []) {
-      notes.warn(
-        place,
-        `${name}: ${cause}; topics may be missing or differ, so check them or use --topic`,
-      )
+    const mustBeKnown = !started.has(container) && isHelper(container, isSetup)
+    const { place, problems, commandLine } = container
+    if (problems[0] !== undefined && isSetup) {
+      const [at = place, ...cause] = problems[0].message.split(': ')
+      throw gapRefusal({ place: at, cause: cause.join(': ') }, name)
     }
+    const hidden =
+      commandLine.length === 0 ? { place, cause: 'its command is inside its image' } : doubt
+    const first = gap ?? (mustBeKnown ? hidden : undefined)
+    const unset = [...container.unset].join(', ')
+    const hint = unset === '' ? '' : `; these variables are not set: ${unset}`
+    if (first !== undefined) throw gapRefusal({ ...first, cause: first.cause + hint }, name)
   }
   for (const { name } of containers) await run(name)
 }
@@ -112,7 +123,12 @@ function refusalOf({ words, place }: Command, service: string): UsageError | und
 }
 
 /** Returns what a tool would answer, or undefined if the command is not one of a tool. */
-function answerTo(command: Command, service: string, clusterAt: ClusterAt, notes: Notes) {
+function answerTo(
+  command: Command,
+  service: string,
+  clusterAt: ClusterAt,
+  notes: Notes,
+): Answer | undefined {
   const { place } = command
   const given = command.words.map((it) => it.trim()).filter((it) => it !== '')
   if (!isToolCall(given)) return undefined
@@ -120,31 +136,43 @@ function answerTo(command: Command, service: string, clusterAt: ClusterAt, notes
   const [first = '', ...args] = words
   const program = first.slice(first.lastIndexOf('/') + 1).replace(/\.sh$/, '')
   const servers = valuesAfter(words, ...SERVERS).map((it) => it.replace('brokers=', ''))
-  const target = { cluster: clusterAt(hostsIn(servers.join(',')), service), service, place, notes }
-  const isChange = CHANGES.test(` ${words.join(' ')} `)
-  const leaveOut = (cause: string) =>
-    notes.warn(place, `a command of ${service} is left out${cause}: ${summaryOf(program, args)}`)
+  const cluster = clusterAt(hostsIn(servers.join(',')), service)
+  const target = { cluster, service, place, notes }
+  const line = ` ${words.join(' ')} `
+  const summary = summaryOf(program, args)
+  if (OF_BROKERS.test(line) && /^(rpk|kafka-configs)$/.test(program)) {
+    if (!/ --describe /.test(line))
+      notes.warn(place, `a command of ${service} is left out: ${summary}`)
+    return OPAQUE
+  }
   const isUnknown = args.some((word, index) => {
     const option = word.startsWith('--') ? word.split('=', 1)[0] : args[index - 1]
     return word.includes(UNKNOWN) && !OF_CONNECTION.includes(option ?? '')
   })
+  const hidesAction = isUnknown && CHANGERS.test(program) && !READS.test(line)
+  const isChange =
+    program === 'kafka-storage' ? / (--add-scram|-S)/.test(line) : CHANGES.test(line) || hidesAction
+  const before = cluster.changes
   try {
-    if (program === 'kafka-storage') return storage(args, target)
-    const answer = isUnknown ? undefined : answerOf(program, args, isChange, target)
-    const hidesAction =
-      args.includes(UNKNOWN) && program === 'kafka-topics' && !/--(list|describe)/.test(args.join())
-    if (answer === undefined && (isChange || hidesAction)) {
-      leaveOut(isUnknown ? ', since only a container knows one of its values' : '')
-    }
-    return answer ?? OPAQUE
+    const answer =
+      program === 'kafka-storage'
+        ? storage(args, target)
+        : isUnknown
+          ? undefined
+          : answerOf(program, args, isChange, target)
+    const hasChanged = cluster.changes !== before
+    if (answer !== undefined) return { ...answer, hasChanged, isChange: isChange || hasChanged }
+    return isChange
+      ? { ...OPAQUE, isChange, gap: `${summary} is not run` }
+      : { ...OPAQUE, isUnknown }
   } catch (error) {
     if (!(error instanceof UsageError || error instanceof KafkaError)) throw error
-    if (!isChange && program !== 'kafka-topics') return OPAQUE
+    if (!isChange && (program !== 'kafka-topics' || READS.test(line))) return OPAQUE
     // The messages about other commands might quote a password.
     const isOfTopics =
       program === 'kafka-topics' || args.includes('topic') || args.includes('topics')
-    leaveOut(`, since it would fail${isOfTopics ? ` (${error.message.replace(/\.$/, '')})` : ''}`)
-    return FAILED
+    const reason = isOfTopics ? ` (${error.message.replace(/\.$/, '')})` : ''
+    return { ...FAILED, isChange: true, gap: `${summary} would fail${reason}` }
   }
 }
 
@@ -160,7 +188,6 @@ function answerOf(program: string, args: readonly string[], isChange: boolean, t
   if (program === 'kafka-acls') return kafkaAcls(args, target)
   if (program !== 'rpk' || args.includes('produce')) return undefined
   if (!isChange && !args.includes('topic')) return undefined
-  if (/ config (set|import) /.test(` ${args.join(' ')} `)) return undefined
   const options = parseOptions(RPK_OPTIONS, args)
   const verbs = options.words.join(' ')
   if (verbs.startsWith('topic ')) return rpkTopic(options, target)

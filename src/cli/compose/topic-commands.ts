@@ -10,6 +10,9 @@ import type { Answer } from './shell/script.ts'
 import { UNKNOWN } from './shell/script.ts'
 
 const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/
+/** The settings of topics that only some brokers have. */
+const OF_VENDORS =
+  /^(confluent|redpanda|remote|retention\.local|initial\.retention|write\.caching|message\.(format|downconversion))\b/
 export const DONE: Answer = { output: '', status: 0 }
 export const FAILED: Answer = { output: '', status: 1 }
 /** The answer of a command that succeeds, and whose output is not known. */
@@ -60,7 +63,12 @@ export function kafkaTopics(args: readonly string[], target: Target): Answer {
     .filter((it) => wanted?.includes(it.name) !== false || name === '.*')
     .sort((one, other) => (one.name < other.name ? -1 : 1))
   if (options.has('list')) return printed(found.map((it) => it.name))
-  if (name !== undefined && found.length === 0) return options.has('if-exists') ? DONE : FAILED
+  if (name !== undefined && found.length === 0) {
+    if (options.has('if-exists')) return DONE
+    // Another service may create it in time, so the change must not get lost.
+    if (options.has('alter')) throw new UsageError('no command has created its topic')
+    return FAILED
+  }
   if (options.has('describe')) return printed(found.flatMap(descriptionOf))
   options.required('topic')
   for (const topic of found) {
@@ -85,6 +93,7 @@ function create(options: ParsedOptions, target: Target): Answer {
     replicationFactor: assignment?.[0]?.split(':').length ?? countOf(options, 'replication-factor'),
   }
   const names = options.all('topic')
+  if (names.length > 1) throw new UsageError('it has several topics')
   if (createTopics(names, shape, options.all('config'), target)) {
     return printed(names.map((name) => `Created topic ${name}.`))
   }
@@ -173,6 +182,8 @@ function configsOf(pairs: readonly (readonly [string, string])[], notes: Notes):
   return [...new Map(pairs)].flatMap(([name, value]) => {
     const row = name === 'remote.storage.enable' ? undefined : topicKeyRows.get(name)
     const parsed = row && parseValue(row, value)
+    if (parsed === undefined && !OF_VENDORS.test(name))
+      throw new UsageError(`${name} is no setting of a topic`)
     if (parsed === undefined) notes.leaveOut('settings', name)
     else if ('reason' in parsed) throw new UsageError(`${name}=${value} ${parsed.reason}`)
     return parsed === undefined ? [] : { name, value }

@@ -103,7 +103,10 @@ function composeFile({ composed }: Place): string {
   seed:
     image: apache/kafka:4.0.0
     profiles: [seeded]
-    command: /opt/kafka/bin/kafka-topics.sh --bootstrap-server kafka-0:9094 --create --topic of-profile`
+    command: /opt/kafka/bin/kafka-topics.sh --bootstrap-server kafka-0:9094 --create --topic of-profile
+  usual:
+    image: apache/kafka:4.0.0
+    command: /opt/kafka/bin/kafka-topics.sh --bootstrap-server kafka-0:9094 --create --topic of-setup`
   return `services:${services.join('')}${seed}\n`
 }
 

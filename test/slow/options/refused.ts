@@ -10,8 +10,16 @@ const STOCK = "Kafka's server.properties"
 
 /** Each row has entries, the options that they refuse, and the reason. */
 export const REFUSED: readonly (readonly [string[], string[], string])[] = [
-  [SERVE, ['nodes', 'compose', 'env-file', 'profile', 'in-process'], 'it starts one node'],
-  [[...RUN.slice(0, 2), ...CLUSTER.slice(0, 2)], ['env-file', 'profile'], 'it needs --compose'],
+  [
+    SERVE,
+    ['nodes', 'compose', 'env-file', 'profile', 'skip-setup', 'in-process'],
+    'it starts one node',
+  ],
+  [
+    [...RUN.slice(0, 2), ...CLUSTER.slice(0, 2)],
+    ['env-file', 'profile', 'skip-setup'],
+    'it needs --compose',
+  ],
   [[...SERVE, ...CLUSTER], ['env', 'keep-env'], 'it runs no program'],
   [[...SERVE, ...RUN], ['base-port'], 'it has --port'],
   [RUN, ['in-process'], 'its nodes are always in one process'],
@@ -38,7 +46,7 @@ export const REFUSED: readonly (readonly [string[], string[], string])[] = [
   ],
   [CALLS, ['admin-port'], 'the caller controls the nodes already'],
   [CALLS, ['in-process'], 'its nodes are always in one process'],
-  [CALLS, ['compose', 'env-file', 'profile'], 'only the commands read Compose files'],
+  [CALLS, ['compose', 'env-file', 'profile', 'skip-setup'], 'only the commands read Compose files'],
   [CALLS, ['base-port'], 'the library has port, and the admin port takes free ports'],
   [CALLS, ['tls-certificate'], 'the library returns the certificate as ca'],
   [CALLS, ['log-format'], 'a logger has its own format'],

@@ -517,6 +517,12 @@ export const STARTS: readonly Record<string, Option>[] = [
         expect(await (await trial.admin()).listTopics()).toContain('of-profile')
       },
     },
+    'skip-setup': {
+      spell: spelled('--skip-setup usual'),
+      async probe(trial) {
+        expect(await (await trial.admin()).listTopics()).not.toContain('of-setup')
+      },
+    },
   },
   {
     joinable: {

@@ -1,66 +1,85 @@
-// Bash computes with 64 bits. just-bash has 53, and only 32 for the operators on bits.
-import type { CommandNode } from 'just-bash'
-import { fieldOf, isCommand, literalOf, nodesIn } from './syntax.ts'
+// Computes with 64 bits, as bash does. Throws `OutsideGrammar` for other operators and for errors.
+import { OutsideGrammar } from './syntax.ts'
 
-const ON_BITS = /^(<<|>>|[&|^~])=?$/
-/** Arithmetic in a plain word, which `declare -i` or a later expression may evaluate. */
-const LARGE_IN_TEXT = /\d ?(<<|>>|\*\*)=? ?\d/
+export interface Operands {
+  get(name: string): string
+  set(name: string, value: string): void
+}
 
-type Variables = ReadonlyMap<string, string>
+type Operation = (left: bigint, right: bigint) => bigint | boolean | undefined
 
-/**
- * Returns a test of whether the arithmetic of a command may lose bits, or undefined if it has none.
- * It also turns `A << B` into `A * 2 ** B`, since sizes are often written as shifts.
- */
-export function overflowTestOf(command: CommandNode): ((now: Variables) => boolean) | undefined {
-  if (isCommand(command)) {
-    const evaluates = /^(declare|local|typeset)$/.test(literalOf(command.name) ?? '')
-    const parts = ownNodes([command.assignments, evaluates && command.args])
-    const texts = parts.map((part) => fieldOf(part, 'value') || fieldOf(part, 'pattern'))
-    if (LARGE_IN_TEXT.test(texts.join(''))) return () => true
+/** The binary operators, from the weakest to the strongest. */
+const LEVELS: readonly Readonly<Record<string, Operation>>[] = [
+  { '||': (a, b) => a !== 0n || b !== 0n },
+  { '&&': (a, b) => a !== 0n && b !== 0n },
+  { '==': (a, b) => a === b, '!=': (a, b) => a !== b },
+  { '<': (a, b) => a < b, '<=': (a, b) => a <= b, '>': (a, b) => a > b, '>=': (a, b) => a >= b },
+  { '<<': (a, b) => (b >= 0n && b < 64n ? a << b : undefined) },
+  { '+': (a, b) => a + b, '-': (a, b) => a - b },
+  {
+    '*': (a, b) => a * b,
+    '/': (a, b) => (b === 0n ? undefined : a / b),
+    '%': (a, b) => (b === 0n ? undefined : a % b),
+  },
+]
+const NAME = /^[A-Za-z_]/
+export const ASSIGNS = /\+\+|--|(?<![=!<>])=(?!=)|<<=|>>=/
+
+function outside(): never {
+  throw new OutsideGrammar('this arithmetic')
+}
+
+/** Reads a decimal number. Bash would take one that begins with a zero for an octal one. */
+export function integerOf(text: string): bigint {
+  return /^-?(0|[1-9]\d{0,17})$/.test(text.trim()) ? BigInt(text) : outside()
+}
+
+export function evaluate(text: string, operands: Operands): bigint {
+  const tokens = text.match(/\w+|\+\+|--|<<|&&|\|\||[-+*=!<>]=|\S/g) ?? []
+  // Bash would skip an assignment on the right of these.
+  if (tokens.length === 0 || (/&&|\|\|/.test(text) && ASSIGNS.test(text))) outside()
+  let at = 0
+  const lookup = (name: string) => integerOf(operands.get(name) || '0')
+  const store = (name: string, value: bigint) => {
+    if (!NAME.test(name)) outside()
+    operands.set(name, String(BigInt.asIntN(64, value)))
+    return BigInt.asIntN(64, value)
   }
-  const all = ownNodes(command).filter((node) => fieldOf(node, 'type') === 'ArithmeticExpression')
-  for (const whole of all) {
-    for (const shift of ownNodes(whole).filter((node) => fieldOf(node, 'operator') === '<<')) {
-      const power = { ...shift, operator: '**', left: { type: 'ArithNumber', value: 2 } }
-      Object.assign(shift, { operator: '*', right: power })
-      // just-bash would parse this text again.
-      Reflect.deleteProperty(whole, 'originalText')
+  const stepOf = (token = '') => (token === '++' ? 1n : token === '--' ? -1n : undefined)
+  const operand = (): bigint => {
+    const token = tokens[at++] ?? outside()
+    if (token === '-') return -operand()
+    if (token === '!') return BigInt(operand() === 0n)
+    if (token === '(') {
+      const inner = expression()
+      return tokens[at++] === ')' ? inner : outside()
     }
+    const before = stepOf(token)
+    if (before !== undefined) return store(tokens[at] ?? '', lookup(tokens[at++] ?? '') + before)
+    if (!NAME.test(token)) return integerOf(token)
+    const after = stepOf(tokens[at])
+    if (after === undefined) return lookup(token)
+    at++
+    return store(token, lookup(token) + after) - after
   }
-  return all.length === 0 ? undefined : (now) => all.some((it) => boundOf(it, now) === Infinity)
-}
-
-/** Reports whether arithmetic has `${MAP[$1]}` for one of `maps`. just-bash takes that for 0. */
-export function hasArgumentAsKey(command: CommandNode, maps: ReadonlySet<string>): boolean {
-  return ownNodes(command).some((node) => {
-    const [, name = ''] = /^(\w+)\[[^\]]{0,200}\$\{?[\d#@*]/.exec(fieldOf(node, 'content')) ?? []
-    return maps.has(name)
-  })
-}
-
-function ownNodes(tree: unknown): object[] {
-  return [...nodesIn(tree, (node) => fieldOf(node, 'type') !== 'Statement')]
-}
-
-/** Returns the most that an expression amounts to: NaN if unknown, infinity if it may be inexact. */
-function boundOf(node: object, variables: Variables): number {
-  if (fieldOf(node, 'array') !== '') return Number.NaN
-  const name = fieldOf(node, 'name') || fieldOf(node, 'variable') || fieldOf(node, 'content')
-  const [variable = '', fallback = 0] = name.split(':-')
-  const named = name === '' ? [] : [Math.abs(Number(variables.get(variable) || fallback))]
-  const operands = Object.values(node).flatMap((below: unknown) => {
-    if (typeof below === 'number') return below
-    return typeof below === 'object' && below !== null ? boundOf(below, variables) : []
-  })
-  const values = [...named, ...operands]
-  const [left = Number.NaN, right = 0] = values
-  const operator = fieldOf(node, 'operator')
-  let bound = Math.max(left, ...values)
-  if (/^[-+]=?$/.test(operator)) bound = left + right
-  else if (/^\*=?$/.test(operator)) bound = left * right
-  else if (operator === '**') bound = Number.isNaN(right) ? Infinity : left ** right
-  else if (/^(<<=|>>=?)$/.test(operator)) bound = Math.max(1, left) * 2 ** right
-  if (ON_BITS.test(operator) && !(bound < 2 ** 31)) return Infinity
-  return [bound, ...values].some((each) => each >= Number.MAX_SAFE_INTEGER) ? Infinity : bound
+  const binary = (level: number): bigint => {
+    const operations = LEVELS[level]
+    if (operations === undefined) return operand()
+    let value = binary(level + 1)
+    while (Object.hasOwn(operations, tokens[at] ?? '')) {
+      const result = operations[tokens[at++]!]!(value, binary(level + 1))
+      value = BigInt.asIntN(64, BigInt(result ?? outside()))
+    }
+    return value
+  }
+  const expression = (): bigint => {
+    const [name = '', operator = ''] = tokens.slice(at, at + 2)
+    if (!/^[-+*]?=$/.test(operator)) return binary(0)
+    at += 2
+    if (operator === '=') return store(name, expression())
+    const [old, value] = [lookup(name), expression()]
+    return store(name, operator === '*=' ? old * value : old + (operator === '+=' ? value : -value))
+  }
+  const value = expression()
+  return at === tokens.length ? value : outside()
 }

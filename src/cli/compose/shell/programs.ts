@@ -1,25 +1,22 @@
 // Sorts the programs that scripts call, other than shells and Kafka's tools.
 import { posix } from 'node:path'
-import type { CommandName } from 'just-bash/browser'
-import { SHELL } from './script.ts'
+import { PRODUCES, SHELL } from './script.ts'
 
-/** The text tools of just-bash that scripts get. They work on the files in memory. */
-export const TEXT_TOOLS: readonly CommandName[] = [
-  ...(['echo', 'printf', 'cat', 'ls', 'mkdir', 'mktemp', 'touch', 'rm', 'cp', 'mv', 'ln'] as const),
-  ...(['pwd', 'readlink', 'head', 'tail', 'wc', 'grep', 'fgrep', 'egrep', 'sed', 'awk'] as const),
-  ...(['sort', 'uniq', 'comm', 'cut', 'paste', 'tr', 'rev', 'tac', 'tee', 'find', 'seq'] as const),
-  ...(['basename', 'dirname', 'env', 'printenv', 'jq', 'base64', 'expr', 'yes'] as const),
-]
-/** What the shell does itself. */
-export const BUILTIN =
-  /^(:|\[|test|true|false|echo|printf|pwd|cd|pushd|popd|read|mapfile|readarray|set|shopt|unset|shift|getopts|let|wait|local|declare|typeset|export|readonly|break|continue|return|exit)$/
-/** Programs that succeed once all services are up, and that print nothing of interest. */
+/** Programs that succeed once all services are up. */
 export const SUCCEEDS =
-  /^(sleep|cub|dub|ub|nc|ncat|netcat|ping|pg_isready|trap|kill|chmod|chown|umask|ulimit|sync|clear|hash|disown|apk|apt|apt-get|yum|microdnf)$/
+  /^(sleep|wait|cub|dub|ub|nc|ncat|netcat|ping|pg_isready|kill|chmod|chown|umask|ulimit|sync|clear|hash|disown|apk|apt|apt-get|yum|microdnf|dos2unix|date|hostname|uname|id|whoami|nproc|mktemp|sort|uniq|paste|column|ls|env|tput)$/
+/** Programs that may fail, and that change no cluster unless `mayChangeCluster` says so. */
+const ASKS =
+  /^(curl|wget|k(afka)?cat|jq|yq|expr|bc|base64|printenv|getent|nslookup|telnet|ps|pgrep|stat|readlink|realpath|diff|compgen|e?grep|ln|mv|keytool|openssl|jps)$/
+/** Programs that run a server, which is left out like any application. */
+const SERVES = /^(connect-(distributed|standalone)|zookeeper-server-start)(\.sh)?$/
+/** Programs that may write to the files that they name. */
+export const EDITS_FILES = /^(cp|mv|ln|rm|tee|touch|curl|wget|yq|sort|keytool|openssl|dub|ub)$/
 /** Programs that wait for a port, or change how a command runs, and then run that command. */
 export const WRAPPER =
   /^(env|nohup|time|timeout|sudo|gosu|su-exec|tini|dumb-init|nice|stdbuf|setsid|dockerize|wait-for(-it)?(\.sh)?)$/
-const KAFKA_TOOL = /^(kafka-[a-z-]+(\.sh)?|rpk)$/
+const KAFKA_TOOL =
+  /^(rpk|kafka-(topics|configs|acls|storage|cluster|features|server-(start|stop)|broker-api-versions|metadata-quorum|consumer-groups|get-offsets|log-dirs|leader-election|reassign-partitions|delete-records|mirror-maker|((avro|protobuf|json-schema)-)?console-(consumer|producer)|verifiable-(consumer|producer)|(consumer|producer)-perf-test)(\.sh)?)$/
 const TAKES_VALUE = /^-(u|s|k|n|wait|timeout|template)$/
 
 export function isKafkaTool(word: string): boolean {
@@ -31,12 +28,18 @@ export function isToolCall([first = '']: readonly string[]): boolean {
   return isKafkaTool(first.trim()) || /^(topic|acl|security|cluster)$/.test(first.trim())
 }
 
-/** Reports whether a call needs something that a text tool of just-bash silently ignores. */
-export function lacksOption(program: string, args: readonly string[]): boolean {
-  if (program === 'seq') return args.some((word) => /^--?f/.test(word))
+/** Reports whether a path is that of a script with which an image starts or prepares its server. */
+export function isOfImage(path: string): boolean {
+  return /^\/(etc\/(confluent|kafka)\/docker|opt\/bitnami\/scripts)\/|(^|\/)(run|start-kafka|(docker-|__cacert_)?entrypoint)\.sh$/.test(
+    path,
+  )
+}
+
+/** Reports whether a program is known to change no cluster. */
+export function isHarmless([first = '']: readonly string[]): boolean {
   return (
-    program === 'awk' &&
-    args.some((word) => /system *\(|\| *("|getline)|sub\([^()]{0,200}\]\)/.test(word))
+    [SUCCEEDS, ASKS, SERVES].some((it) => it.test(posix.basename(first))) ||
+    /^\/etc\/\w+\/docker\//.test(first)
   )
 }
 
@@ -68,35 +71,21 @@ export function runsForever([first = '', ...args]: readonly string[]): boolean {
   return program === 'tail' && args.some((word) => /^(-[fF]|--follow)$/.test(word))
 }
 
-/** Reports whether a program that we do not have looks as if it made topics. */
-export function mayMakeTopics(words: readonly string[]): boolean {
+/** Reports whether a program that we do not have looks as if it made topics, users or records. */
+export function mayChangeCluster(words: readonly string[]): boolean {
   const names = words.map((word) => posix.basename(word))
-  const line = words.join(' ')
-  if (/^(curl|wget)$/.test(names[0] ?? '')) return /\/topics\b/.test(line) && /POST|-d /.test(line)
+  const line = `${words.join(' ')} `
+  if (/^(curl|wget)$/.test(names[0] ?? '')) {
+    const sends = / (-X ?|--request[ =])(POST|PUT|PATCH|DELETE)| (-d|--data|--json|--post-)/.test(
+      line,
+    )
+    return sends && /\/(topics|acls|security\/users)\b/.test(line)
+  }
+  if (/^k(afka)?cat$/.test(names[0] ?? '')) return !/ -\w{0,9}[LCQGV]/.test(line)
+  if (isHarmless(words)) return false
   return (
+    PRODUCES.test(line) ||
     (/topic/i.test(line) && /create(?!.topics.enable)/i.test(line)) ||
     names.some((name, at) => /topic/i.test(name) && (at === 0 || /\.(sh|py|js|ya?ml)$/.test(name)))
   )
-}
-
-/** Turns `set -x` into `set +x`, since the trace would show the hooks in captured output. */
-export function withoutTrace(args: readonly string[]): readonly string[] {
-  const isTraced =
-    /^-[a-z]/.test(args[0] ?? '') && args.some((it) => /^-[a-wyz]*x|^xtrace$/.test(it))
-  return isTraced && !args.includes('--') ? [...args, '+x'] : args
-}
-
-/** The options and the operands of a shell. */
-export function shellArguments(args: readonly string[]) {
-  const options: string[] = []
-  let isInline = false
-  let at = 0
-  for (; /^[-+]/.test(args[at] ?? ''); at++) {
-    const word = args[at]!
-    if (word.startsWith('--')) continue
-    isInline ||= word.includes('c')
-    for (const letter of word.replace(/[^euaf]/g, '')) options.push(`${word[0]}${letter}`)
-    if (word.endsWith('o')) options.push(`${word[0]}o`, args[++at] ?? '')
-  }
-  return { options, isInline, operands: args.slice(at) }
 }

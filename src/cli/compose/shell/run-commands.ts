@@ -1,16 +1,13 @@
-// Follows the commands of a service. The interpreter is loaded only if one of them is a script.
+// Follows the commands of a service. The interpreter is loaded only if there are any.
 import { posix } from 'node:path'
-import { innerCommand, mayMakeTopics, WRAPPER } from './programs.ts'
-import { type GivenFiles, ScriptRun, type ScriptWorld, SHELL, speaksOfChanges } from './script.ts'
+import {
+  type CommandLine,
+  type GivenFiles,
+  ScriptRun,
+  type ScriptWorld,
+  speaksOfChanges,
+} from './script.ts'
 import type { Shell } from './shell.ts'
-
-/** The words of a command in a Compose file. */
-export interface CommandLine {
-  readonly words: readonly string[]
-  readonly place: string
-  /** Whether it is a health check, which may fail. */
-  readonly isCheck?: boolean
-}
 
 export interface ScriptedService {
   readonly files: GivenFiles
@@ -25,32 +22,14 @@ export async function runCommands(
 ): Promise<ScriptRun> {
   const run = new ScriptRun()
   let shell: Shell | undefined
-  for (const { words, place, isCheck = false } of lines) {
-    const [first] = words
-    if (first === undefined) continue
-    const line = words.join(' ')
+  for (const line of lines) {
+    const text = line.words.join(' ')
     const isGiven = (word: string) => files.file(posix.resolve(cwd, word)) !== undefined
     // Most health checks are shell commands, and few of them set anything up.
-    if (isCheck && !speaksOfChanges(line) && !line.split(/[\s;&|]/).some(isGiven)) continue
-    run.isSetup ||= speaksOfChanges(line)
-    const program = posix.basename(first)
-    const isScript =
-      SHELL.test(program) ||
-      WRAPPER.test(program) ||
-      /\.sh$|=/.test(program.replace(/^kafka-.*/, '')) ||
-      isGiven(first) ||
-      innerCommand(words.slice(1)).length > 0
-    if (isScript) {
-      shell ??= new (await import('./shell.ts')).Shell(run, files, variables, world)
-      await shell.run(words, place, cwd, isCheck)
-      continue
-    }
-    const command = { program, words, place }
-    run.commands.push(command)
-    if (world.tool(command) === undefined && mayMakeTopics(words)) {
-      run.isSetup = true
-      run.doubts.set(place, `${program.trim().split(/\s/, 1)[0]} is not run`)
-    }
+    const isIdle = line.isCheck && !speaksOfChanges(text) && !text.split(/[\s;&|]/).some(isGiven)
+    if (line.words.length === 0 || isIdle) continue
+    shell ??= new (await import('./shell.ts')).Shell(run, files, variables, world)
+    shell.follow(line, cwd)
   }
   return run
 }

@@ -1,4 +1,5 @@
 // What the interpreter of scripts needs of a service, and what it finds out.
+import { MIB } from '../../../config/keys/row.ts'
 import type { Clock } from '../../../env/env.ts'
 
 /** Stands for text that only a running container would know, such as `$(hostname)`. */
@@ -12,10 +13,32 @@ export interface Command {
   readonly place: string
 }
 
+/** The words of a command in a Compose file. */
+export interface CommandLine {
+  readonly words: readonly string[]
+  readonly place: string
+  /** Whether it is a health check, which may fail. */
+  readonly isCheck?: boolean
+}
+
 /** What a program prints, and its exit status. */
 export interface Answer {
   readonly output: string
   readonly status: number
+  /** Whether the command is meant to change a topic, a user, an ACL or a quota. */
+  readonly isChange?: boolean
+  /** Whether the cluster differs afterwards. */
+  readonly hasChanged?: boolean
+  /** Whether the status is only a guess. */
+  readonly isUnknown?: boolean
+  /** Why that change cannot be made. */
+  readonly gap?: string
+}
+
+/** A line that cannot be followed. */
+export interface Gap {
+  readonly place: string
+  readonly cause: string
 }
 
 /** The files that a service mounts or copies. Paths are those of the container. */
@@ -46,17 +69,32 @@ export class ScriptRun {
   readonly written = new Map<string, string>()
   /** The paths that `cp` copies to, with those that it copies from. */
   readonly copied = new Map<string, string>()
-  /** The places at which a real shell may have done something else, with the causes. */
-  readonly doubts = new Map<string, string>()
+  /** The first line that cannot be followed, in a command that changes a cluster. */
+  gap: Gap | undefined
+  /** The first such line in another command, or a program of which nothing is known. */
+  doubt: Gap | undefined
+  /** The line after which a script may have started a broker, with settings that are not known. */
+  unread: Gap | undefined
   /** Whether the text of a command or of a script speaks of changing a cluster. */
   isSetup = false
 }
 
-export const SHELL = /^(ba|da|a|z|k)?sh$/
+/** Ends a script at the limit that its message names. */
+export class LimitReached extends Error {}
+
+export function withinLimit(text: string): string {
+  if (text.length > MIB) throw new LimitReached('size')
+  return text
+}
+
+export const SHELL = /^(ba|da|a)?sh$/
 /** Matches text that may call one of Kafka's tools, or rpk, to change a cluster. */
-export const CHANGES =
-  /-(create|alter|add|add-scram|delete)\b|\b(topic|acl|user|quotas) {1,9}(create|alter|add-partitions|delete)\b/
+const CHANGES =
+  /-(create|alter|add|add-scram|delete|remove)\b|\b(topic|acl|user|quotas) {1,9}(create|alter|add-partitions|delete)\b/
+/** Matches a call of a tool that writes records. */
+export const PRODUCES =
+  /kafka-[a-z-]{0,30}producer(-perf-test)?(\.sh)?\s|\btopic {1,9}produce\b|\bk(afka)?cat\s([^\n|;]{0,200}\s)?-P/
 
 export function speaksOfChanges(text: string): boolean {
-  return CHANGES.test(text) && /kafka|rpk|topic/i.test(text)
+  return CHANGES.test(text) && /kafka-(topics|configs|acls|storage)|rpk|-topic\b/i.test(text)
 }

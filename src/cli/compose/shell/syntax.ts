@@ -1,97 +1,82 @@
-// Builds and searches the syntax trees of just-bash.
-import type { CommandNode, SimpleCommandNode, StatementNode, WordNode } from 'just-bash'
+// The forms of the grammar. A script is followed only as far as it consists of these.
 
-export type NodeOf<Type extends CommandNode['type']> = Extract<CommandNode, { type: Type }>
-
-/** Returns the word `"${PARAMETER-}"`. */
-export function expansion(parameter: string): WordNode {
-  const word: WordNode = { type: 'Word', parts: [] }
-  const operation = { type: 'DefaultValue', word, checkEmpty: false } as const
-  const parts: WordNode['parts'] = [{ type: 'ParameterExpansion', parameter, operation }]
-  return { type: 'Word', parts: [{ type: 'DoubleQuoted', parts }] }
+export interface Parameter {
+  readonly kind: 'parameter'
+  /** `#` for a length, `!` for keys or for the variable that this one names. */
+  readonly prefix: string
+  readonly name: string
+  readonly index?: Word | undefined
+  /** What follows the name, such as `:-` or `##`. */
+  readonly operator: string
+  readonly operands: readonly Word[]
 }
 
-/** The word `"$?"`. */
-export const STATUS: WordNode = {
-  type: 'Word',
-  parts: [
-    {
-      type: 'DoubleQuoted',
-      parts: [{ type: 'ParameterExpansion', parameter: '?', operation: null }],
-    },
-  ],
+export type Part = { readonly isQuoted: boolean } & (
+  | { readonly kind: 'text'; readonly text: string }
+  | Parameter
+  | { readonly kind: 'output' | 'output file'; readonly body: Node }
+  | { readonly kind: 'arithmetic'; readonly text: Word }
+  /** An expansion outside the grammar, whose value is unknown. */
+  | { readonly kind: 'other' }
+)
+export type Word = readonly Part[]
+
+export interface Assignment {
+  readonly name: string
+  readonly index?: Word | undefined
+  readonly isAppend: boolean
+  readonly value: Word
+  /** The elements of `NAME=(…)`. */
+  readonly elements?: readonly { readonly key?: Word | undefined; readonly value: Word }[]
 }
 
-/** Returns a simple command. A text stands for a word in single quotes. */
-export function simple(...words: readonly (string | WordNode)[]): SimpleCommandNode {
-  const [name = null, ...args] = words.map(
-    (value): WordNode =>
-      typeof value === 'string'
-        ? { type: 'Word', parts: [{ type: 'SingleQuoted', value }] }
-        : value,
-  )
-  return { type: 'SimpleCommand', name, args, assignments: [], redirections: [] }
+export interface Redirection {
+  readonly descriptor: number
+  readonly operator: string
+  /** For a here-document, this is its text. */
+  target: Word
 }
 
-export function statement(...commands: readonly CommandNode[]): StatementNode {
-  return {
-    type: 'Statement',
-    pipelines: commands.map((it) => ({ type: 'Pipeline', commands: [it], negated: false })),
-    operators: commands.slice(1).map(() => '&&'),
-    background: false,
+export type Node = { readonly line: number } & (
+  | {
+      readonly kind: 'command'
+      readonly assignments: readonly Assignment[]
+      readonly words: readonly Word[]
+      /** The assignments after `local`, `export` and the like. */
+      readonly declared: readonly Assignment[]
+      readonly redirections: readonly Redirection[]
+    }
+  | { readonly kind: 'list' | 'pipe'; readonly items: readonly Node[] }
+  | { readonly kind: '&&' | '||'; readonly left: Node; readonly right: Node }
+  | { readonly kind: '!' | '&' | 'subshell' | '[['; readonly body: Node }
+  | { readonly kind: 'redirected'; readonly body: Node; readonly redirections: Redirection[] }
+  | { readonly kind: 'if'; readonly test: Node; readonly body: Node; readonly otherwise: Node }
+  | { readonly kind: 'while'; readonly test: Node; readonly body: Node; readonly step?: Node }
+  | { readonly kind: 'for'; readonly name: string; readonly words: Word[]; readonly body: Node }
+  | { readonly kind: 'case'; readonly word: Word; readonly items: readonly CaseItem[] }
+  | { readonly kind: 'function'; readonly name: string; readonly body: Node }
+  | { readonly kind: 'arithmetic'; readonly text: Word }
+  /** One comparison within `[[ … ]]`. */
+  | { readonly kind: 'comparison'; readonly words: readonly Word[] }
+)
+export type NodeOf<Kind extends Node['kind']> = Node & { readonly kind: Kind }
+
+export interface CaseItem {
+  readonly patterns: readonly Word[]
+  readonly body: Node
+}
+
+/** A use of the shell or of a tool that the grammar does not have. */
+export class OutsideGrammar extends Error {
+  readonly line: number | undefined
+
+  constructor(what = 'this', line?: number) {
+    super(`${what} is outside the grammar that Ottla follows`)
+    this.line = line
   }
 }
 
-/** Returns `COMMAND && :`, whose failure does not end a script under `set -e`. */
-export function harmless(command: CommandNode): StatementNode {
-  return statement(command, simple(':'))
-}
-
-export function group(...body: StatementNode[]): NodeOf<'Group'> {
-  return { type: 'Group', body, redirections: [] }
-}
-
-export function branch(
-  condition: StatementNode[],
-  body: StatementNode[],
-  elseBody: StatementNode[],
-): NodeOf<'If'> {
-  return { type: 'If', clauses: [{ condition, body }], elseBody, redirections: [] }
-}
-
-/** Returns a word if it is written without quotes and expansions. */
-export function literalOf(word: WordNode | null | undefined): string | undefined {
-  const texts = word?.parts.map((part) => {
-    if (part.type === 'Literal') return part.value
-    return part.type === 'Glob' && part.pattern === '[' ? '[' : undefined
-  })
-  return texts?.includes(undefined) ? undefined : texts?.join('')
-}
-
-/** Yields all objects of a tree, each before those below it. `enters` may leave out the latter. */
-export function* nodesIn(tree: unknown, enters = (_: object) => true): Generator<object> {
-  if (typeof tree !== 'object' || tree === null) return
-  yield tree
-  if (!enters(tree)) return
-  for (const below of Object.values(tree)) yield* nodesIn(below, enters)
-}
-
-/** Returns the text of a field of a node, or an empty one. */
-export function fieldOf(node: object, name: string): string {
-  const value: unknown = Reflect.get(node, name)
-  return typeof value === 'string' ? value : ''
-}
-
-export function isCommand(node: object): node is SimpleCommandNode {
-  return fieldOf(node, 'type') === 'SimpleCommand'
-}
-
-/** Returns the names of the variables that a tree reads, outside of its command substitutions. */
-export function variablesIn(tree: unknown): string[] {
-  const nodes = nodesIn(tree, (node) => fieldOf(node, 'type') !== 'CommandSubstitution')
-  return [...nodes].flatMap((node) => {
-    const isOfArithmetic = /^Arith(Variable|SpecialVar)$/.test(fieldOf(node, 'type'))
-    const name = fieldOf(node, isOfArithmetic ? 'name' : 'parameter') || fieldOf(node, 'content')
-    return /^(\w+|\?)/.exec(name)?.[0] ?? []
-  })
+/** Returns the text of a word that has neither quotes nor expansions. */
+export function literalOf([part, ...others]: Word = []): string | undefined {
+  return part?.kind === 'text' && !part.isQuoted && others.length === 0 ? part.text : undefined
 }

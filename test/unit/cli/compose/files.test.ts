@@ -71,9 +71,10 @@ describe('variables', () => {
   it('are named if a service that creates topics lacks them', async () => {
     const init =
       '  init: {image: apache/kafka, env_file: no.env, command: "kafka-topics --create --topic a%B"}'
-    const { notes } = await planned(kafka() + init)
-    expect(notes).toContain('variables that are not set, and count as empty: B')
-    expect(notes).toMatch(/warning: .* cannot read .app.no.env.*: topics may differ/)
+    await expect(planned(kafka() + init)).rejects.toThrow('init: cannot read /app/no.env')
+    const whole = kafka() + init.replace('env_file: no.env, ', '')
+    expect((await planned(whole)).notes).toContain('are not set, and count as empty: B')
+    await expect(planned(whole.replace('a%B', '%B'))).rejects.toThrow('are not set: B. To start')
   })
 
   it('and files that only other services lack do not stop the start', async () => {

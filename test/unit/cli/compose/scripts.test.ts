@@ -16,12 +16,11 @@ async function withScript(script: string, files = {}, ...lines: readonly string[
 
 describe('a script', () => {
   it('reads only what its service mounts', async () => {
-    const script = ['/s/name', '/s/../secret', '/app/secret']
-      .map((path) => `${CREATE} %(cat ${path})`)
-      .join('\n')
-    const { names, notes } = await withScript(script, { '/app/s/name': 'a', '/app/secret': 'b' })
-    expect(names).toEqual(['a'])
-    expect(notes).toMatch(/setup.sh line 2: a command .*\n.*setup.sh line 3: a command/)
+    const files = { '/app/s/name': 'a', '/app/secret': 'b' }
+    const reading = (path: string) => withScript(`${CREATE} %(cat ${path})`, files)
+    expect((await reading('/s/name')).names).toEqual(['a'])
+    await expect(reading('/s/../secret')).rejects.toThrow('only a container knows the file /secret')
+    await expect(reading('/app/secret')).rejects.toThrow('knows the file /app/secret')
   })
 
   it('may have the line ends of Windows, and the paths of an image', async () => {
@@ -34,24 +33,54 @@ describe('a script', () => {
   it.each([
     ['sh /s/setup.sh', 'depth'],
     ['x=a; while true; do x=%x%x; done', 'size'],
-    ['f() { f; }; f', 'size'],
+    ['f() { f; }; f', 'depth'],
   ])('is stopped at a limit: %s', async (line, limit) => {
-    const { names, notes } = await withScript(`${CREATE} a --if-not-exists\n${line}`)
-    expect(names).toEqual(['a'])
-    expect(notes).toContain(`line 2: init: the script was stopped here, at the limit of ${limit}`)
+    await expect(withScript(`${CREATE} a --if-not-exists\n${line}`)).rejects.toThrow(
+      `line 2: init: the script was stopped here, at the limit of ${limit}`,
+    )
   })
 
-  it.each([
-    ["grep -oP '(?<=a)b' 2>/dev/null <<< ab", 'grep fails here'],
-    ["awk -F. '{ print %1 }' <<< a.b", 'this use of awk is imitated only in part'],
-    ['echo %((size * size))', 'this arithmetic may need more bits'],
-  ])('gets a warning for %s', async (call, cause) => {
-    const script = `size=%((4 << 30))\nname=%(${call})\n${CREATE} a%size`
-    const { names, notes } = await withScript(script)
-    expect(names).toEqual(['a4294967296'])
-    expect(notes.match(/line \d: init: .*/g)).toEqual([
-      expect.stringContaining(`2: init: ${cause}`),
-    ])
+  it('fails the start for a line outside the grammar only if a topic depends on it', async () => {
+    const script = `name=%(grep -oP '(?<=a)b' <<< ab)\necho %name\n${CREATE} a`
+    expect((await withScript(script)).names).toEqual(['a'])
+    await expect(withScript(`${script}%name`)).rejects.toThrow(
+      '/app/s/setup.sh line 1: init: this use of grep is outside the grammar that Ottla follows, ' +
+        'and /app/s/setup.sh line 3 depends on it. To start without what init sets up, add --skip-setup init',
+    )
+  })
+
+  it('is left out by --skip-setup, also that of a broker', async () => {
+    const text = `${kafka(`command: [sh, -c, '${CREATE} %%(date); /etc/kafka/docker/run']`)}
+  seed: {image: edenhill/kcat, command: -b kafka -t a -P /records}
+  topics: {image: apache/kafka, command: ${CREATE} a}`
+    const skipping = (...skippedSetups: string[]) => planned(text, { skippedSetups })
+    await expect(skipping()).rejects.toThrow('--skip-setup kafka')
+    await expect(skipping('kafka')).rejects.toThrow('seed: kcat is not run')
+    await expect(skipping('sede')).rejects.toThrow('--skip-setup sede: there is no such service')
+    const { ids, topics, notes } = await skipping('kafka', 'seed')
+    expect([ids, topics]).toMatchObject([[[1]], [{ name: 'a' }]])
+    expect(notes).toContain('services whose setup is skipped: kafka, seed')
+  })
+
+  it('of an application, or of a health check, needs no following', async () => {
+    const probe = 'echo a | kafka-console-producer --topic a; shopt -s extglob'
+    const text = `${kafka('volumes: [.:/s]', 'healthcheck: {test: /s/probe.sh}')}
+  app: {image: node, command: [sh, -c, 'select a in b; do node %%a; done']}
+  kafka-topics: {image: landoop/kafka-topics-ui}
+  db-init: {image: postgres, command: psql}`
+    expect((await planned(text, { files: { '/app/probe.sh': probe } })).topics).toEqual([])
+  })
+
+  it('that is inside the image of a service for topics fails the start', async () => {
+    await expect(planned(`${kafka()}  kafka-init: {image: shop/tools}`)).rejects.toThrow(
+      'line 4: kafka-init: its command is inside its image',
+    )
+  })
+
+  it("is run by Bitnami's image from its folder", async () => {
+    const text = kafka('image: bitnami/kafka', 'volumes: [./s:/docker-entrypoint-initdb.d]')
+    const { topics } = await planned(text, { files: { '/app/s/a.sh': `(${CREATE} a) &` } })
+    expect(topics).toMatchObject([{ name: 'a' }])
   })
 
   it('reads what the Dockerfile copies into a folder', async () => {
@@ -69,12 +98,14 @@ describe('a script', () => {
     expect(notes).not.toContain('warning')
   })
 
-  it('that only watches something is left after two rounds', async () => {
-    const script = 'while true; do echo >> /rounds; sleep 5; done; sh /s/later.sh'
-    const files = { '/app/s/later.sh': `${CREATE} a%(wc -l < /rounds)` }
-    const { names, notes } = await withScript(script, files)
-    expect(names).toEqual(['a2'])
-    expect(notes).toContain('line 1: init: this loop waits for something unknown')
+  it('goes on after a wait, but not after a loop that cannot end', async () => {
+    const wait = 'until kafka-topics --list | grep -q other; do sleep 1; done'
+    expect((await withScript(`${wait}\n${CREATE} a`)).names).toEqual(['a'])
+    for (const loop of ['while true', `${CREATE} b; until ${CREATE} b`]) {
+      await expect(withScript(`${loop}; do sleep 5; done\n${CREATE} a`)).rejects.toThrow(
+        'line 1: init: this loop does not end',
+      )
+    }
   })
 
   it('sees the topics of the broker, and of the services that it depends on', async () => {
@@ -91,11 +122,14 @@ describe('a script', () => {
     )
   })
 
-  it('does not lose its broker through a wrong guess', async () => {
-    const script = 'if [ -f /in/image ]; then /etc/kafka/docker/run; fi'
-    const { ids, notes } = await planned(kafka(`command: [sh, -c, '${script}']`))
+  it('does not lose its broker through something unknown', async () => {
+    const starting = (script: string) => planned(kafka(`command: [sh, -c, '${script}']`))
+    expect((await starting('if [ -f /in/image ]; then /etc/kafka/docker/run; fi')).ids).toEqual([
+      [1],
+    ])
+    const { ids, notes } = await starting('select a in b; do /etc/kafka/docker/run; done')
     expect(ids).toEqual([[1]])
-    expect(notes).toContain('kafka: this depends on the file /in/image')
+    expect(notes).toContain('kafka lacks the settings of its script: this syntax is outside')
   })
 })
 
@@ -113,19 +147,16 @@ rpk security acl create --deny-principal bob --operation write,read --topic b`
     ])
   })
 
-  it('are left out where a broker would refuse them', async () => {
-    const { rules, notes } = await withScript(`${ACLS}
-kafka-configs --alter --user-defaults --add-config producer_byte_rate=5
-rpk cluster quotas alter --name client-id=c --add consumer_byte_rate=6
-kafka-configs --alter --user ann --add-config producer_byte_rate=-1`)
-    expect(rules).toEqual({
-      acls: [],
-      quotas: [
-        { entity: [{ type: 'user', name: null }], key: 'producer_byte_rate', value: 5 },
-        { entity: [{ type: 'client-id', name: 'c' }], key: 'consumer_byte_rate', value: 6 },
-      ],
-    })
-    expect(notes).toContain('line 1: the ACLs are left out, since a broker has no authorizer')
-    expect(notes).toContain('line 6: a command of init is left out, since it would fail')
+  it('fail the start where a broker would refuse them', async () => {
+    const quotas = `kafka-configs --alter --user-defaults --add-config producer_byte_rate=5
+rpk cluster quotas alter --name client-id=c --add consumer_byte_rate=6`
+    expect((await withScript(quotas)).rules?.quotas).toEqual([
+      { entity: [{ type: 'user', name: null }], key: 'producer_byte_rate', value: 5 },
+      { entity: [{ type: 'client-id', name: 'c' }], key: 'consumer_byte_rate', value: 6 },
+    ])
+    await expect(withScript(ACLS)).rejects.toThrow('line 1: init: a broker has no authorizer')
+    await expect(withScript(quotas.replace('=5', '=-1'))).rejects.toThrow(
+      'line 1: init: kafka-configs --alter would fail',
+    )
   })
 })

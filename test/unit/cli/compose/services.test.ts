@@ -362,12 +362,12 @@ describe('the commands of a helper', () => {
 
   it('give topics their configs, and no more replicas than there are brokers', async () => {
     const create =
-      'kafka-topics --create --topic a --replication-factor 3 --config retention.ms=5 --config x=y'
+      'kafka-topics --create --topic a --replication-factor 3 --config retention.ms=5 --config confluent.x=y'
     const { topics, notes } = await helper(create)
     expect(topics).toMatchObject([
       { replicationFactor: 1, configs: [{ name: 'retention.ms', value: '5' }] },
     ])
-    expect(notes).toMatch(/settings left out: x\n[\s\S]*one on each broker: a/)
+    expect(notes).toMatch(/settings left out: confluent.x\n[\s\S]*one on each broker: a/)
   })
 
   it('create SCRAM users', async () => {
@@ -381,18 +381,20 @@ rpk security user create cy -p d`)
   })
 
   it.each([
-    ['for t in %%(cat list); do kafka-topics --create --topic %%t; done', 'kafka-topics --create'],
-    ['kafka-topics --create --topic a --config retention.ms=soon', 'kafka-topics --create'],
-    ['kafka-topics --create --topic a %%(more)', 'kafka-topics --create'],
-    ['kafka-acls --add --allow-principal hunter2 --topic a', 'kafka-acls --add'],
-    ['kafka-topics --create\n  --topic a', 'kafka-topics --create'],
-    ['/in-image/create-topics.sh', 'create-topics.sh is not run; topics may be missing.*'],
-    ['f() { f; f; }; f', 'topics may be missing.*'],
-  ])('are named if they cannot be read: %s', async (script, named) => {
-    const { ids, topics, notes } = await helper(script)
-    expect([ids, topics]).toEqual([[[1]], []])
-    expect(notes).toMatch(new RegExp(`^warning: .* line \\d+: .*init.*${named}$`, 'm'))
-    expect(notes).not.toContain('hunter2')
+    ['for t in %%(cat list); do kafka-topics --create --topic %%t; done', 'the file /list'],
+    ['kafka-topics --create --topic a --config retention.ms=soon', 'must be a whole number'],
+    ['kafka-topics --create --topic a %%(more)', 'the result of more'],
+    ['kafka-acls --add --allow-principal hunter2 --topic a', 'kafka-acls --add would fail'],
+    ['kafka-topics --create\n  --topic a', 'kafka-topics --create would fail'],
+    ['/in-image/all.sh', 'all.sh is not mounted from this machine'],
+    ['java -jar seed.jar hunter2', 'java is not run'],
+    ['rpk topic produce a < /s/records', 'rpk topic produce is not run'],
+    ['f() { f; f; }; f', 'at the limit of depth'],
+  ])('fail the start if they cannot be followed: %s', async (script, cause) => {
+    const message = await helper(script).then(() => '', String)
+    expect(message).toMatch(/compose.yaml line 9.*: init: .*add --skip-setup init;/)
+    expect(message).toContain(cause)
+    expect(message).not.toContain('hunter2')
   })
 })
 
