@@ -1,12 +1,10 @@
 // The errors of a query that stops at a record.
 import { isUtf8 } from 'node:buffer'
-import { escapeControls } from '../../../../base/escape-controls.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
+import { withRecord } from '../../../notices/shown-record.ts'
 import { QueryError } from '../contract.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
 import type { Batch } from './batch.ts'
-
-const SHOWN_CHARACTERS = 300
 
 /** Throws `QueryError` for the first unreadable record, unless the script asks to skip those. */
 export function refuseUnreadable(table: TopicTable, batch: Batch): void {
@@ -35,16 +33,11 @@ export function recordError(
 ): QueryError {
   const partition = partitionKey({ topic, partition: batch.partitions[index]! })
   const place = `the query stops at offset ${batch.offsets[index]} of ${partition}`
-  const value = shown(batch.value(index))
-  return new QueryError(
-    `${place}: ${reason.replace(/\.$/, '')}. ${advice}. The record's value is ${value}`,
-  )
+  const message = `${place}: ${reason.replace(/\.$/, '')}. ${advice}.`
+  return new QueryError(withRecord(message, shown(batch.value(index))))
 }
 
 function shown(value: Buffer | null): string {
   if (value === null || value.length === 0) return value === null ? 'null' : 'empty'
-  const isText = isUtf8(value) && !value.includes(0)
-  const text = isText ? value.toString() : `0x${value.toString('hex', 0, SHOWN_CHARACTERS)}`
-  const start = escapeControls(text.slice(0, SHOWN_CHARACTERS).toWellFormed())
-  return text.length > SHOWN_CHARACTERS ? `${start}…` : start
+  return isUtf8(value) && !value.includes(0) ? value.toString() : `0x${value.toString('hex')}`
 }
