@@ -40,6 +40,7 @@ export async function withRegistration<Result>(
     log,
     stored,
     defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
+    firstId: config.get('ottla.schema.registry.first.id'),
     isModeMutable: false,
   })
   const how = { client: client.settings.clientId, normalize: false, force: false }

@@ -151,6 +151,14 @@ export const brokerOnlyKeys = {
     default: true,
     doc: 'Whether clients may change the mode of the Schema Registry, for instance to IMPORT.',
   },
+  'ottla.schema.registry.first.id': {
+    type: 'int',
+    scope: 'node',
+    default: 1,
+    min: 1,
+    listedIfSet: true,
+    doc: 'The lowest id that the Schema Registry gives to a new schema.',
+  },
   'ottla.schema.registry.warm.up': {
     type: 'boolean',
     scope: 'node',

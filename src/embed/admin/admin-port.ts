@@ -48,6 +48,8 @@ const INHERITED = [
   'ottla.schema.registry.mode.mutability',
   ...LENDING_KEYS,
 ] as const
+/** An application that keeps the run's registry then meets unknown ids, and not other schemas. */
+const FIRST_OWN_SCHEMA_ID = 201
 const AUDIT = 'ottla.audit.log.enable'
 
 interface PortOwner {
@@ -191,15 +193,17 @@ export class AdminPort {
     const inherited = INHERITED.filter((key) => config.isSet(key) && config.get(key) !== null)
     const properties = Object.fromEntries(inherited.map((key) => [key, String(config.get(key))]))
     this.instruments.noteOtherClient()
-    const hasRegistry = config.get('ottla.schema.registry.port') !== null
+    const hasRegistry =
+      config.get('ottla.schema.registry.port') !== null || !!this.#owner.hasOtherRegistry
     const defaults = {
       // On loopback, connectors could otherwise write in any folder of the machine.
       'ottla.connect.allowed.folders': '',
       ...registryAccessLike(config),
+      ...(hasRegistry && { 'ottla.schema.registry.first.id': FIRST_OWN_SCHEMA_ID }),
     }
     return {
       ...options,
-      schemaRegistry: options.schemaRegistry ?? (hasRegistry || !!this.#owner.hasOtherRegistry),
+      schemaRegistry: options.schemaRegistry ?? hasRegistry,
       ...(seed === undefined ? {} : { seed }),
       properties: { ...defaults, ...properties, ...options.properties },
     }

@@ -18,7 +18,7 @@ import { WAIT_FOR_NO_RECORD, type WaitForNoRecord } from '../waits/idle-rule.ts'
 import type { Equals } from './differences.ts'
 import { requireComparable } from './expected-fields.ts'
 import type { ExpectedRecord } from './expected-record.ts'
-import { compareRecord, nearestText } from './record-comparison.ts'
+import { compareRecord, nearestText, requireDecodable } from './record-comparison.ts'
 import { spareMsOf, type TestContext } from './test-time.ts'
 import { underWay } from './unawaited.ts'
 
@@ -104,7 +104,11 @@ const implementations: Implementations = {
     const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, count = 1 } = options
     const reading = optionsIn(options, READ)
     const checkNot = async (): Promise<Verdict> => {
-      const wanted = { count, where, ...reading }
+      const isMatch = (record: StoredRecord) => {
+        requireDecodable(equals, record, expected)
+        return where(record)
+      }
+      const wanted = { count, where: isMatch, ...reading }
       const wait: WaitForNoRecord | undefined = Reflect.get(broker, WAIT_FOR_NO_RECORD)
       const idle = optionsIn(options, WAIT_FOR_IDLE)
       const seen =

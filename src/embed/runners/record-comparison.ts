@@ -1,4 +1,6 @@
 import type { StoredRecord } from 'ottla'
+import { errorText } from '../../base/error-text.ts'
+import { schemaIdOf } from '../../services/schemas/wire-format.ts'
 import { decodedOf, jsonOf, type Part } from '../contract/decoded-part.ts'
 import { shortLine } from '../contract/failure-text.ts'
 import { classOf } from '../options/checked-options.ts'
@@ -39,6 +41,22 @@ export function compareRecord(
   }
   compareHeaders(comparison, equals, record, headers)
   return comparison
+}
+
+/** Throws if the record could be the expected one, but its schema is needed to tell, and unknown. */
+export function requireDecodable(equals: Equals, record: StoredRecord, wanted: ExpectedRecord) {
+  const { value, valueContaining, ...others } = wanted
+  const content = withBuffer(value ?? valueContaining)
+  if (content === undefined || Buffer.isBuffer(content)) return
+  if (record.value === null || schemaIdOf(record.value) === undefined) return
+  if (compareRecord(equals, record, others).differences.length > 0) return
+  try {
+    record.json()
+  } catch (cause) {
+    const advice =
+      "Give the application this broker's schemaRegistryUrl, or expect a Buffer, a key or a header"
+    throw new Error(`not.toReceiveRecord cannot tell: ${errorText(cause)}. ${advice}`, { cause })
+  }
 }
 
 function compareHeaders(

@@ -38,6 +38,7 @@ export interface RegistrationParts {
   readonly configuration: Configuration
   readonly work: SchemaWork
   readonly equal: EqualSchemas
+  readonly firstId: number
 }
 
 export interface NewSchema extends Schema {
@@ -236,7 +237,7 @@ export class Registration {
   }
 
   #added(accepted: Accepted, force: boolean): Decision<StoredSchema> {
-    const { stored, equal } = this.#parts
+    const { stored, equal, firstId } = this.#parts
     const { subject, version, given, description, id: givenId } = accepted
     const context = contextOf(subject)
     const same =
@@ -246,7 +247,7 @@ export class Registration {
     if (same !== undefined && !equal.isSame(same, accepted)) {
       throw notPermitted(`Overwrite new schema with id ${givenId} is not permitted.`)
     }
-    const id = givenId ?? same?.id ?? stored.highestId(context) + 1
+    const id = givenId ?? same?.id ?? Math.max(firstId, stored.highestId(context) + 1)
     if (id > MAX_NUMBER) {
       throw notPermitted(`There is no id for a new schema: the highest, ${MAX_NUMBER}, is taken`)
     }

@@ -11,6 +11,8 @@ import { SubjectGuard } from './subject-guard.ts'
 export interface RegistryOptions extends ConfigurationOptions {
   readonly clock: Clock
   readonly workers: Pick<SchemaWorkers, 'run'>
+  /** The lowest id of a new schema. Default: 1. */
+  readonly firstId?: number
 }
 
 /**
@@ -30,9 +32,10 @@ export class Registry {
     const configuration = new Configuration(options)
     const work = new SchemaWork(stored, workers)
     const equal = new EqualSchemas(clock, stored, work)
+    const { firstId = 1 } = options
     this.catalog = new Catalog(log, stored)
     this.configuration = configuration
-    this.registration = new Registration({ log, stored, configuration, work, equal })
+    this.registration = new Registration({ log, stored, configuration, work, equal, firstId })
     this.deletion = new Deletion(log, stored, configuration)
     this.guard = new SubjectGuard(log, stored)
     this.work = work

@@ -30,6 +30,7 @@ export const start: StartService = async (context) => {
     log,
     stored,
     defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
+    firstId: config.get('ottla.schema.registry.first.id'),
     isModeMutable: config.get('ottla.schema.registry.mode.mutability'),
     onIgnoredField: (field) => {
       if (mayLog()) env.logger.warn({ field }, 'a setting of the registry has no effect')

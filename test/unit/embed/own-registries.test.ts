@@ -2,7 +2,10 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { connectBroker, type StartBrokerOptions, startCluster } from '../../../src/embed/index.ts'
+import { matchers } from '../../../src/embed/runners/matchers.ts'
 import { startSharedBroker } from '../../../src/embed/runners/shared-broker.ts'
+
+expect.extend(matchers)
 
 const users = [{ username: 'ann', password: 'secret' }]
 const PATIENT = { tags: 'system', timeout: 60_000 }
@@ -50,6 +53,19 @@ it('an added broker decodes by its own registry, and its variables lead there', 
     SCHEMA_REGISTRY_URL: broker.schemaRegistryUrl,
     APP_SCHEMA_REGISTRY_URL: broker.schemaRegistryUrl,
   })
+})
+
+it("no record with an id of the run's registry passes for another one", async () => {
+  const { adminUrl, variables } = await runWith({ schemaRegistry: true })
+  await using broker = await connectBroker({ adminUrl, newBroker: {} })
+  await broker.produce('orders', [{ value: 'tea' }], { valueSchema: { schema: '"string"' } })
+  const id = await register(variables['SCHEMA_REGISTRY_URL'], 'refunds-value', 'refund')
+  await broker.produce('refunds', [{ key: 'a', value: Buffer.from([0, 0, 0, 0, id, 2, 97]) }])
+  const expectNo = (record) =>
+    expect(broker).not.toReceiveRecord('refunds', record, { timeoutMs: 0 })
+  await expect(expectNo({ value: { refund: 'a' } })).rejects.toThrow('no schema has this id')
+  await expectNo({ key: 'b', value: { refund: 'a' } })
+  await expectNo({ value: Buffer.of(1) })
 })
 
 it("an added registry has the run's compatibility level", async () => {
