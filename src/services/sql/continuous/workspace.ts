@@ -196,7 +196,8 @@ function itemsOf(chunk: DuckDBDataChunk, column: number): Float64Array {
 export function valueFailure(error: unknown): string | undefined {
   const { kind = '', reason } = (error instanceof QueryError ? {} : duckDbFailure(error)) ?? {}
   if (reason?.startsWith('Unknown TimeZone')) return reason.split('!\n')[0]
+  // A script cannot change the setting that DuckDB offers for a division by zero.
   return /^(Conversion|Invalid Input|Out of Range|Divide by Zero|Decimal|Invalid)$/.test(kind)
-    ? reason
+    ? reason?.split(', or SET error_on_')[0]
     : undefined
 }

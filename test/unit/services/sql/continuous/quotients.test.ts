@@ -168,12 +168,8 @@ it('writes a quotient as a DOUBLE, unless its column is declared a DECIMAL', asy
 })
 
 it('fails for a record that divides by zero', async () => {
-  const { rows, status } = await printed(
-    await clusterWithPrices([1, 1]),
-    `${TABLE} SELECT price / id AS x FROM t`,
-  )
-  expect(rows).toEqual([{ x: 1 }])
-  expect(JSON.stringify(status)).toContain('Division by zero')
+  const run = printed(await clusterWithPrices([1, 1]), `${TABLE} SELECT price / id AS x FROM t`)
+  await expect(run).rejects.toThrow(/offset 0 of t-0.*Division by zero.*expression\. To go on/)
 })
 
 it('nested divisions make the SQL longer by one call each', async () => {
