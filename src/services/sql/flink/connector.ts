@@ -93,7 +93,8 @@ export function forReading(given: Options, table: Table, skips: boolean, warn: W
   // Flink would take the key's columns from the value, even if that lacks them.
   if (primaryKey.length > 0) fill(options, { 'value.fields-include': 'EXCEPT_KEY' })
   const format = formatOf(options)
-  if (skips && isTextFormat(options))
+  // Without this option, Flink 2.3 fails at an empty number or a comment in CSV.
+  if (format.name === 'csv' || (skips && format.name === 'json'))
     fill(options, { [`${format.prefix}ignore-parse-errors`]: 'true' })
   const encoded = table.columns.find(
     (each) => each.kind === 'physical' && /^(decimal|date|time)/.test(each.type.kind),

@@ -226,3 +226,13 @@ it('declares for Flink the delay of a watermark, the format of a key, and times 
 it('warns that Flink has no remainder of floats', () => {
   expect(warnings('SELECT v % 2, v % 2e0 FROM t')).toEqual([expect.stringContaining('no % for')])
 })
+
+it.each([
+  ['', 'json', false],
+  ["SET 'ottla.unreadable.topic' = 'bad';", 'json', true],
+  ['', 'csv', true],
+])('with "%s", whether Flink ignores errors in %s is %s', (setting, format, ignores) => {
+  const script = `${setting} CREATE TABLE t (n INT) WITH ('format' = '${format}'); SELECT n FROM t`
+  const { text } = printed(script)
+  expect(text.includes(`'${format}.ignore-parse-errors' = 'true'`)).toBe(ignores)
+})
