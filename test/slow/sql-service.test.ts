@@ -102,12 +102,10 @@ describe('the SQL service of a broker with users', () => {
 
   it('has the notices of a result that is cut', async () => {
     await broker.produce('hidden', [...orders(1), { value: 'no JSON' }])
-    expect(await answerOf('admin', '{"sql": "SELECT * FROM hidden", "maxRows": 1}')).toMatchObject(
-      {
-        isTruncated: true,
-        notices: [expect.stringContaining('1 record has a value that is not JSON')],
-      },
-    )
+    expect(await answerOf('admin', '{"sql": "SELECT * FROM hidden", "maxRows": 1}')).toMatchObject({
+      isTruncated: true,
+      notices: [expect.stringContaining('1 record has a value that is not JSON')],
+    })
   })
 
   it('touches neither files nor the network', async () => {
