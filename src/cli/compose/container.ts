@@ -316,7 +316,7 @@ export class Container {
 
   /** Returns the mounted scripts that Bitnami's image runs by itself. */
   #imageLines(listFolder: ListFolder): CommandLine[] {
-    if (!this.images.some((image) => /bitnami\w*\/kafka$/.test(image))) return []
+    if (!this.images.some((image) => /bitnami(legacy|secure)?\/kafka$/.test(image))) return []
     const names = this.#givenFiles(listFolder).namesIn(INIT_FOLDER) ?? []
     const scripts = names.filter((name) => name.endsWith('.sh')).sort()
     return scripts.map((name) => ({ words: ['bash', `${INIT_FOLDER}/${name}`], place: this.place }))

@@ -149,7 +149,7 @@ export class Expander {
         ? (markOfSplit(list) ?? `${list.length}`)
         : (mark ?? `${ascii(values[0] ?? '').length}`)
     }
-    if (list === undefined) return this.#edited(values[0] ?? '', parameter)
+    if (list === undefined) return values.length === 0 ? '' : this.#edited(values[0]!, parameter)
     const edited =
       operator === ':'
         ? this.#slice(/^[@*]$/.test(name) ? [state.name, ...list] : list, operands)
