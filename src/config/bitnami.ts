@@ -205,7 +205,8 @@ function mounted(variables: VariableReader, name: string): string | undefined {
     .map((folder) => `${folder}/${name}`)
     .find((path) => {
       try {
-        variables.readFile(path)
+        // A key store is no text.
+        variables.readFile(path, () => '')
         return true
       } catch (error) {
         // An unreadable file counts as found, so that the code that needs it reports the error.

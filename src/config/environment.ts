@@ -2,6 +2,7 @@ import { bitnamiListenerSettings, bitnamiSettings, isForBitnami } from './bitnam
 import { type BrokerConfig, isKnownKey, keyOfListenerKey } from './broker-config.ts'
 import type { Setting } from './config-error.ts'
 import { type TopicToCreate, topicsToCreate } from './create-topics.ts'
+import type { ReadText } from './file-text.ts'
 import { whyIgnored } from './ignored-protection.ts'
 import { jaasFileOf } from './jaas-file.ts'
 import { brokerKeyRows } from './keys.ts'
@@ -69,10 +70,7 @@ const firstWords = new Set([...brokerKeyRows.keys()].map(firstWord))
  * underscore and `___` for a dash. X_FILE names a file that contains the value of X. Variables that
  * only resemble broker settings are left to `unused`: a shell may hold some for clients.
  */
-export function environmentSettings(
-  variables: Variables,
-  readFile: (path: string) => string,
-): EnvironmentSettings {
+export function environmentSettings(variables: Variables, readFile: ReadText): EnvironmentSettings {
   const reader = new VariableReader(variables, readFile)
   const settings = [...bitnamiSettings(reader), ...secretFiles(reader)]
   for (const name of Object.keys(variables).sort(configuredLast)) {

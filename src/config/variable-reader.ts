@@ -1,5 +1,6 @@
 import { errorText } from '../base/error-text.ts'
 import { ConfigError } from './config-error.ts'
+import type { ReadText } from './file-text.ts'
 import { unquote } from './settings.ts'
 import { type UnusedVariables, weightOf } from './variable-names.ts'
 
@@ -8,10 +9,10 @@ export type Variables = Readonly<Record<string, string | undefined>>
 /** Reads environment variables, and remembers which ones, so that the others can be reported. */
 export class VariableReader {
   readonly all: Variables
-  readonly readFile: (path: string) => string
+  readonly readFile: ReadText
   readonly #used = new Set<string>()
 
-  constructor(variables: Variables, readFile: (path: string) => string) {
+  constructor(variables: Variables, readFile: ReadText) {
     this.all = variables
     this.readFile = readFile
   }

@@ -139,11 +139,11 @@ export class Container {
   }
 
   /** Returns the text of a file in the container, which `place` names. Throws `UsageError`. */
-  read(path: string, place: string): string {
+  read(path: string, place: string, decode?: (bytes: Buffer) => string): string {
     const text = this.#textAt(path)
     if (text !== undefined) return text
     const onHost = this.hostPathOf(path)
-    if (onHost !== undefined) return readText(this.#readFile, onHost, place)
+    if (onHost !== undefined) return readText(this.#readFile, onHost, place, decode)
     throw refusal(place, `${path} is not mounted from this machine`)
   }
 

@@ -2,6 +2,7 @@
 import { posix } from 'node:path'
 import { errorText } from '../../base/error-text.ts'
 import { topicsWithReplicas } from '../../config/create-topics.ts'
+import type { ReadText } from '../../config/file-text.ts'
 import { guardsOf } from '../../config/service-variables.ts'
 import { type LoadedConfig, loadConfig } from '../load-config.ts'
 import type { StartFlags } from '../options.ts'
@@ -47,9 +48,9 @@ export function kafkaService(
     notes.list('with the default login of their image', container.name)
   }
   const variables = { ...defaults, ...withUsualNames(kept) }
-  const read = (path: string) => {
+  const read: ReadText = (path, decode) => {
     try {
-      return container.read(path, '')
+      return container.read(path, '', decode)
     } catch (error) {
       throw new Error(errorText(error).replace(/^: (cannot read )?/, ''))
     }

@@ -44,11 +44,15 @@ export function refusal(place: string, cause: string): UsageError {
 }
 
 /** Reads a file that `place` names. Throws `UsageError`. */
-export function readText(readFile: ReadFile, path: string, place: string): string {
+export function readText(
+  readFile: ReadFile,
+  path: string,
+  place: string,
+  decode: (bytes: Buffer) => string = path.endsWith('.properties') ? lenientText : fileText,
+): string {
   try {
     const bytes = readFile(path)
     if (bytes.length > MAX_FILE_BYTES) throw new Error(`it has more than ${MAX_FILE_BYTES} bytes`)
-    const decode = path.endsWith('.properties') ? lenientText : fileText
     return decode(bytes).replace(/\r\n?/g, '\n')
   } catch (error) {
     const why = Object(error).code === 'ENOENT' ? 'there is no such file' : errorText(error)

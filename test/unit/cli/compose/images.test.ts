@@ -129,6 +129,17 @@ describe('client certificates', () => {
   })
 })
 
+it("finds a key store that is no text in the folder of Bitnami's image", async () => {
+  const text = kafka(
+    'image: bitnami/kafka',
+    'ports: [9092:9092]',
+    'volumes: [./certs:/opt/bitnami/kafka/config/certs]',
+    'environment: [KAFKA_CFG_LISTENERS=SSL://:9092]',
+  )
+  const files = { '/app/certs/kafka.keystore.jks': Buffer.from('feedfeed', 'hex') }
+  await expect(planned(text, { files })).rejects.toThrow('/app/certs/kafka.keystore.jks')
+})
+
 describe('a Dockerfile', () => {
   const script = 'kafka-topics.sh --bootstrap-server kafka:9092 --create --topic "%TOPIC"'
   const built = (dockerfile: string, keys = '') =>
