@@ -42,7 +42,8 @@ const CHANGES =
 /** Matches the commands that change only the settings of brokers. */
 const OF_BROKERS = / config (set|import) | (--entity-type[ =]broker|--broker[ =-])/
 const CHANGERS = /^(kafka-(topics|configs|acls)|rpk)$/
-const READS = / (--list|--describe|list|describe|info|health|consume|start) /
+/** Matches the actions that leave topics, users and ACLs alone. */
+const OTHER_ACTION = / (--list|--describe|list|describe|info|health|consume|start|transform) /
 const RPK_PROTECTS = /(enable_sasl|kafka_enable_authorization|audit_enabled)[ =]true/
 const RPK_OPTIONS = optionTable(
   'X|config-opt= brokers= config= profile= user= password= sasl-mechanism= api-urls= tls-enabled tls-cert= tls-key= tls-truststore= v|verbose d|dry if-not-exists no-confirm regex ' +
@@ -149,7 +150,7 @@ function answerTo(
     const option = word.startsWith('--') ? word.split('=', 1)[0] : args[index - 1]
     return word.includes(UNKNOWN) && !OF_CONNECTION.includes(option ?? '')
   })
-  const hidesAction = isUnknown && CHANGERS.test(program) && !READS.test(line)
+  const hidesAction = isUnknown && CHANGERS.test(program) && !OTHER_ACTION.test(line)
   const isChange =
     program === 'kafka-storage' ? / (--add-scram|-S)/.test(line) : CHANGES.test(line) || hidesAction
   const before = cluster.changes
@@ -167,7 +168,7 @@ function answerTo(
       : { ...OPAQUE, isUnknown }
   } catch (error) {
     if (!(error instanceof UsageError || error instanceof KafkaError)) throw error
-    if (!isChange && (program !== 'kafka-topics' || READS.test(line))) return OPAQUE
+    if (!isChange && (program !== 'kafka-topics' || OTHER_ACTION.test(line))) return OPAQUE
     // The messages about other commands might quote a password.
     const isOfTopics =
       program === 'kafka-topics' || args.includes('topic') || args.includes('topics')
