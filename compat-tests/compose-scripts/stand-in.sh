@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Stands in for Kafka's tools and rpk under the real bash. Each topic is a file in $TOPICS_AT, with
 # its number of partitions in the first line, and a setting in each further line.
+# Like Java, it survives a reader that ends early, such as grep -q.
+trap '' PIPE
 tool=${0##*/} action='' names=() partitions=-1 settings=() lenient=''
 if [ "$tool" = rpk ]; then
   case " $* " in *' topic '*) ;; *) echo 'Healthy: true'; exit 0 ;; esac

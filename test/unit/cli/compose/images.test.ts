@@ -136,8 +136,9 @@ it("finds a key store that is no text in the folder of Bitnami's image", async (
     'volumes: [./certs:/opt/bitnami/kafka/config/certs]',
     'environment: [KAFKA_CFG_LISTENERS=SSL://:9092]',
   )
-  const files = { '/app/certs/kafka.keystore.jks': Buffer.from('feedfeed', 'hex') }
-  await expect(planned(text, { files })).rejects.toThrow('/app/certs/kafka.keystore.jks')
+  const store = Buffer.from('feedfeed', 'hex')
+  const files = { '/app/certs/kafka.keystore.jks': store, '/app/certs/kafka.truststore.jks': store }
+  await expect(planned(text, { files })).rejects.toThrow('.jks ends too early')
 })
 
 describe('a Dockerfile', () => {
