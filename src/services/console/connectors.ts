@@ -16,7 +16,7 @@ export async function connectorsData(request: ConsoleRequest): Promise<Connector
     .filter((job) => maySee(user, job))
     .map((job) => {
       const described = descriptionOf(job, store.statusOf(job), nowMs)
-      const connector = describeConnector(described, mayChange(user, job))
+      const connector = describeConnector(described, mayChange(user, job), user)
       const { type, className, lastError, owner: creator } = connector
       return {
         status: statusData(connector),

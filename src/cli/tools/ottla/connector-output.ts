@@ -3,6 +3,7 @@ import type { Config } from '../../../services/connect/plugins/definition.ts'
 import type { KeyData, PluginData, ProgressData } from '../../../services/connect/rest/data.ts'
 import { causeOf, phaseText, stateOf } from '../../../services/connect/rest/progress-text.ts'
 import { isHarm } from '../../../services/notices/notice.ts'
+import { withoutRecord } from '../../../services/notices/shown-record.ts'
 import type { Shown } from './connector-calls.ts'
 import { noticesText } from './notices-output.ts'
 import { type Cell, facts, type Output, table } from './output.ts'
@@ -61,8 +62,9 @@ export function stateText({ status, progress }: Shown): string {
 }
 
 /** The cause of a failure, what it waits for, or how far its snapshot is. */
-export function noteOn({ status, progress }: Shown): string | undefined {
-  const cause = causeOf(status) ?? progress?.problem
+export function noteOn({ status, progress }: Shown, isForLog = false): string | undefined {
+  const whole = causeOf(status) ?? progress?.problem
+  const cause = whole && isForLog ? withoutRecord(whole) : whole
   if (!cause) return progress && phaseText(progress)
   if (!cause.includes('\n\tat ')) return cause.replace(/\s+/g, ' ')
   // Of a trace of Java, the first cause says most.

@@ -41,9 +41,9 @@ export class Changes {
 
   #lineFor(shown: Shown): string[] {
     const { name } = shown.status
-    const [state, note, before] = [stateText(shown), noteOn(shown), this.#told.get(name)]
+    const [state, note, before] = [stateText(shown), noteOn(shown, true), this.#told.get(name)]
     const isSnapshot = state === 'running' && Boolean(shown.progress?.snapshot)
-    const line = isSnapshot ? `${name}, ${note}` : sentenceOf(shown)
+    const line = isSnapshot ? `${name}, ${note}` : sentenceOf(shown, note)
     const atMs = this.#clock.monotonicMs()
     if (line === before?.line) {
       if (!before.isHeld || atMs - before.atMs < UNASSIGNED_MS) return []
@@ -59,8 +59,8 @@ export class Changes {
   }
 }
 
-function sentenceOf(shown: Shown): string {
-  const [state, note] = [stateText(shown), noteOn(shown)]
+function sentenceOf(shown: Shown, note = noteOn(shown)): string {
+  const state = stateText(shown)
   const verb = state === 'failed' ? 'has' : 'is'
   return `${shown.status.name} ${verb} ${state}${note === undefined ? '' : `: ${note}`}`
 }

@@ -152,7 +152,11 @@ export class Connectors {
   /** Makes the caller the connector's owner. */
   async adopt({ user, address }: Caller, name: string): Promise<ConnectorDescription> {
     requireToConnect(user)
-    return describeConnector(await this.#jobs.adopt(user, address, name, { connects: true }), true)
+    return describeConnector(
+      await this.#jobs.adopt(user, address, name, { connects: true }),
+      true,
+      user,
+    )
   }
 
   /** As in Kafka Connect, the offsets stay for a later connector of this name. */
@@ -337,7 +341,7 @@ export class Connectors {
     name: string,
     decide: (job: Job, described: JobDescription) => JobChange | undefined,
   ): Promise<ConnectorDescription> {
-    return describeConnector(await this.#jobs.change(user, name, decide), true)
+    return describeConnector(await this.#jobs.change(user, name, decide), true, user)
   }
 
   async #stopped(caller: Caller, name: string): Promise<ConnectorDescription> {
@@ -366,7 +370,7 @@ export class Connectors {
   }
 
   #described(user: EndUser, job: JobDescription): ConnectorDescription {
-    return describeConnector(job, this.#jobs.mayChange(user, job.name))
+    return describeConnector(job, this.#jobs.mayChange(user, job.name), user)
   }
 
   #newVersion(): string {

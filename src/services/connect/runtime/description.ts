@@ -1,6 +1,9 @@
 import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
+import type { EndUser } from '../../../http/listener-security.ts'
+import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
 import type { JobDescription } from '../../jobs/description.ts'
 import type { Notice } from '../../notices/notice.ts'
+import { withoutRecord } from '../../notices/shown-record.ts'
 import type { Config } from '../plugins/definition.ts'
 import { connectorNotices } from './notices.ts'
 import type { State, StateData } from './states.ts'
@@ -28,6 +31,9 @@ export interface ConnectorDescription {
   readonly editors: readonly string[]
 }
 
+/** A connector without an owner was created without a login. */
+const NOBODY = printPrincipal(ANONYMOUS)
+
 const TASK_STATES: Readonly<Record<JobDescription['state'], State>> = {
   unassigned: 'UNASSIGNED',
   starting: 'UNASSIGNED',
@@ -39,12 +45,21 @@ const TASK_STATES: Readonly<Record<JobDescription['state'], State>> = {
   stopped: 'STOPPED',
 }
 
-/** Only a user who may change the connector sees its config, and errors that may quote data. */
-export function describeConnector(job: JobDescription, mayChange: boolean): ConnectorDescription {
+/**
+ * Only a user who may change the connector sees its config and its errors. Only its owner sees the
+ * record in an error, since others may lack the right to read that.
+ */
+export function describeConnector(
+  job: JobDescription,
+  mayChange: boolean,
+  user?: EndUser,
+): ConnectorDescription {
   const { name, node, pid, restarts, owner, editors } = job
   const { config, type, isPaused } = storedConnector(job.definition)
   const state = job.state === 'stopped' && isPaused ? 'PAUSED' : TASK_STATES[job.state]
-  const lastError = mayChange ? job.lastError : null
+  const isOwner = user !== undefined && printPrincipal(user.principal) === (owner ?? NOBODY)
+  const error = mayChange ? job.lastError : null
+  const lastError = error && !isOwner ? { ...error, message: withoutRecord(error.message) } : error
   const trace = state === 'FAILED' || state === 'RESTARTING' ? lastError?.message : undefined
   const worker_id = typeof node === 'number' ? `node-${node}` : (node ?? '')
   const task = { id: 0, state, worker_id, ...(trace !== undefined && { trace }) }

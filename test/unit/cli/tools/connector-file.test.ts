@@ -66,7 +66,7 @@ it('tells each change of a connector once, and a snapshot every few seconds', ()
     changes.linesFor(it),
   )
   clock.advance(2_000)
-  const failed = shop('FAILED', {}, 'no slot')
+  const failed = shop('FAILED', {}, 'no slot\nThe record: a secret')
   const later = [
     ...[reading(5_000), shop('RUNNING'), shop('RUNNING')],
     shop('RUNNING', { problem: 'no topic' }),

@@ -1,5 +1,4 @@
-import { isUtf8 } from 'node:buffer'
-import { withRecord } from '../../../notices/shown-record.ts'
+import { shownBytes, withRecord } from '../../../notices/shown-record.ts'
 import { jsonWriter, schemalessText } from '../../data/json-text.ts'
 import type { Origin } from '../../data/record.ts'
 import type { Data } from '../../data/schema.ts'
@@ -22,7 +21,6 @@ const HOW_TO_SKIP = {
 }
 
 const READABLE = { hasNumericDecimals: true, replacesNullWithDefault: false }
-const PAYLOAD = ',"payload":'
 
 /** A key or a value, as it is in the topic or converted. */
 type Part = Buffer | null | Data
@@ -56,14 +54,7 @@ export function tolerate(
 }
 
 function textOf(part: Part): string {
-  if (part === null) return 'null'
-  if (Buffer.isBuffer(part)) {
-    if (!isUtf8(part)) return `0x${part.toString('hex')}`
-    // JsonConverter puts the schema first, which would fill the room.
-    const text = part.toString()
-    const start = text.startsWith('{"schema":') ? text.indexOf(PAYLOAD) : -1
-    return start === -1 ? text : `{…${text.slice(start)}`
-  }
+  if (part === null || Buffer.isBuffer(part)) return shownBytes(part)
   try {
     return part.schema === null
       ? schemalessText(part.value)

@@ -1,7 +1,6 @@
 // The errors of a query that stops at a record.
-import { isUtf8 } from 'node:buffer'
 import { partitionKey } from '../../../../client/topic-partition.ts'
-import { withRecord } from '../../../notices/shown-record.ts'
+import { shownBytes, withRecord } from '../../../notices/shown-record.ts'
 import { QueryError } from '../contract.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
 import type { Batch } from './batch.ts'
@@ -34,10 +33,5 @@ export function recordError(
   const partition = partitionKey({ topic, partition: batch.partitions[index]! })
   const place = `the query stops at offset ${batch.offsets[index]} of ${partition}`
   const message = `${place}: ${reason.replace(/\.$/, '')}. ${advice}.`
-  return new QueryError(withRecord(message, shown(batch.value(index))))
-}
-
-function shown(value: Buffer | null): string {
-  if (value === null || value.length === 0) return value === null ? 'null' : 'empty'
-  return isUtf8(value) && !value.includes(0) ? value.toString() : `0x${value.toString('hex')}`
+  return new QueryError(withRecord(message, shownBytes(batch.value(index))))
 }

@@ -2,8 +2,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { type EmbeddedBroker, startBroker } from '../../../../../src/embed/index.ts'
 import { ANYBODY } from '../../../../../src/http/listener-security.ts'
 import { Operation, ResourceType } from '../../../../../src/security/acls/acl.ts'
+import { user as userPrincipal } from '../../../../../src/security/principal.ts'
 import type { Caller } from '../../../../../src/services/connect/runtime/connectors.ts'
 import { describeConnector } from '../../../../../src/services/connect/runtime/description.ts'
+import { withRecord } from '../../../../../src/services/notices/shown-record.ts'
 import { connectNode } from '../../../../slow/connect-runtime/node.ts'
 
 const SINK = { 'connector.class': 'Lines', topics: 'orders' }
@@ -120,6 +122,17 @@ describe('connectors that are stopped', () => {
     } as const
     expect(JSON.stringify(describeConnector(job, true))).toContain('salary')
     expect(JSON.stringify(describeConnector(job, false))).not.toContain('salary')
+
+    const lastError = { message: withRecord('it is bad', 'a salary'), time: 0 }
+    const seenBy = (name: string) =>
+      JSON.stringify(
+        describeConnector({ ...job, owner: 'User:ann', lastError }, true, {
+          principal: userPrincipal(name),
+        }),
+      )
+    expect(seenBy('ann')).toContain('salary')
+    expect(seenBy('ops')).toContain('it is bad')
+    expect(seenBy('ops')).not.toContain('salary')
   })
 
   it('refuse offsets that make no sense', async () => {
