@@ -31,6 +31,7 @@ export function columnUsesIn(tree: SyntaxNode): ColumnUses {
   const hasOthers = nodes.some(({ type }) => type === 'JOIN' || type === 'SUBQUERY')
   const bare = hasOthers ? paths.filter(({ length }) => length === 1).flat() : []
   const ordered = [
+    ...nodes.flatMap(comparedAsTheyAre).flatMap(lastNameOf).filter(isColumn),
     ...nodes.flatMap(rankedIn).flatMap(lastNameOf),
     ...nodes.flatMap(sortKeysOf).flatMap(lastNameOf).filter(isColumn),
   ]
@@ -46,6 +47,17 @@ export function columnUsesIn(tree: SyntaxNode): ColumnUses {
 function lastNameOf(node: SyntaxNode | undefined): string[] {
   if (node?.['type'] !== 'ARRAY_EXTRACT') return textsOf(node, 'column_names').slice(-1)
   return lastNameOf(childrenOf(node, 'children')[0]).map((name) => `${name}[]`)
+}
+
+/** Returns the sides of `<`, `>` or BETWEEN, unless one is a number or has a type of its own. */
+function comparedAsTheyAre(node: SyntaxNode): SyntaxNode[] {
+  if (!/^COMPARE_(LESS|GREATER|BETWEEN)/.test(String(node['type']))) return []
+  const sides = ['left', 'right', 'input', 'lower', 'upper']
+    .map((name) => childOf(node, name))
+    .filter((side) => side !== undefined)
+  const isUntyped = (side: SyntaxNode) =>
+    side['class'] === 'COLUMN_REF' || childOf(side, 'literal')?.['kind'] === 'STRING'
+  return sides.every(isUntyped) ? sides : []
 }
 
 function sortKeysOf(node: SyntaxNode): (SyntaxNode | undefined)[] {

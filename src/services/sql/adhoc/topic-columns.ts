@@ -254,7 +254,7 @@ export class TopicColumns {
         const own = path === field.name ? quoteName(column) : '…'
         const what = `the field ${JSON.stringify(path)} has ${types.join(' and ')}, so it is JSON`
         const advice = `(${own}->>'$') is its text, and try_cast(${own} AS DOUBLE) its number`
-        return `${what}: GROUP BY compares it as text; ${advice}`
+        return `${what}: GROUP BY, and any query of a copy, compares it as text; ${advice}`
       }),
     ]
   }

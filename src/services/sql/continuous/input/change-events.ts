@@ -21,7 +21,8 @@ export interface Inapplicable {
 }
 
 const DECLARE_KEY = 'Declare the PRIMARY KEY'
-const TRUNCATE = 'it truncates the table, and a query cannot take back all rows'
+const TRUNCATE =
+  'it truncates the table, and a query cannot take back all rows. If it is skipped, the results keep those rows. For results without them, reset the query, and let it start after this offset'
 
 /** Converts Debezium's events to the changes of one table. */
 export class ChangeEvents {

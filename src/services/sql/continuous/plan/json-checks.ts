@@ -29,6 +29,12 @@ export const DOUBTS: readonly (readonly [reason: string, Test])[] = [
       kind === 'integer' &&
       `CASE WHEN contains(${json}, '.') OR contains(${json}, 'e') THEN TRY_CAST(${json} AS DOUBLE) <> ${value} END`,
   ],
+  [
+    'has a point that may stand between thousands. Declare it as STRING or DECIMAL, and convert it',
+    ({ kind }, json) =>
+      kind === 'integer' &&
+      `CASE WHEN ends_with(${json}, '.000') THEN regexp_matches(${json}, '^ *-?[1-9]\\d{0,2}\\.') END`,
+  ],
 ]
 
 /** Tests for a value that was there in the JSON, but has become NULL in its conversion. */

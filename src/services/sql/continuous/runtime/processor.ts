@@ -290,7 +290,8 @@ export class Processor {
         to.watermark === LAST_WATERMARK ? 'the end' : timestampText(BigInt(to.watermark), 3, 'Z')
       const rows =
         operators.length > 0 ? 'a row that it has computed' : `the windows that close at ${time()}`
-      const advice = 'Guard the expression, as with TRY_CAST or TRY(…); the query then goes on here'
+      const advice =
+        'Cast to a wider type, or guard the expression with TRY(…), which gives NULL; the query then goes on here'
       const what = `the statement fails for ${rows}`
       throw this.#flow.plan.sql.errorAt(at, `${what}: ${reason.replace(/\.$/, '')}. ${advice}`, {
         cause,

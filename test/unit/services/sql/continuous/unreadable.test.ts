@@ -7,6 +7,7 @@ const remedyIn = (error: unknown) => /SET '\S+' = '\S+';/.exec(String(error))?.[
 it.each([
   ['a wrong type', { n: '1,000' }, 'n is not of the type INT'],
   ['an overflow', { n: 2 ** 30 }, 'Overflow'],
+  ['a point between thousands', { n: '1.000' }, 'between thousands'],
   ['a fraction', { n: 2.5 }, 'n has a fraction'],
 ])('%s stops a query, and its remedy loses and doubles nothing', async (_, bad, reason) => {
   const client = await clusterWith({ t: 1 })
