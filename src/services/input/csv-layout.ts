@@ -28,6 +28,7 @@ const NUMERIC = /^[-+]?\d[\d.,:/ TZ+-]*$/
 const PERIOD = /^(19|20)\d\d([-/]\d\d){0,2}$/
 /** A title has at most this many lines in a row, unless they are comments or labelled details. */
 const MAX_TITLE_LINES = 5
+const MAX_FOOTER_LINES = 3
 
 interface Reading {
   readonly delimiter: string
@@ -191,7 +192,8 @@ function doubtAboutSkipping(
     else blocks.push([row])
   }
   const isLast = !rows.slice(at + 1).some(({ cells }) => cells.length >= widthOf(header))
-  const table = isLast && at > 1 ? rows[0] : blocks.find(mayBeTable)?.[0]
+  const isShortNote = rows.length - at <= MAX_FOOTER_LINES && rows.slice(at).every(isProse)
+  const table = (isLast || isShortNote) && at > 1 ? rows[0] : blocks.find(mayBeTable)?.[0]
   if (table === undefined) return undefined
   return (
     `line ${header.line} has more fields than the table that begins in line ${table.line}; remove it ` +

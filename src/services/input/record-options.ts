@@ -95,7 +95,7 @@ export function partitionOf(
   if (ofKey === wanted) return wanted
   throw new UnreadableInput(
     `line ${line} is from partition ${wanted}, but a producer puts its key into partition ${ofKey} ` +
-      `of ${topic}; --repartition goes by the keys, and --keep-partitions is for producers with ` +
-      'another partitioner, such as librdkafka',
+      `of ${topic}; --repartition goes by the keys, as Java does. --keep-partitions is for producers ` +
+      'with another partitioner, such as librdkafka, and needs as many partitions as before',
   )
 }

@@ -193,5 +193,6 @@ function failureOf({ failure, summary, count }: Sender, fault: unknown): unknown
   const isBeforeAll = failure === undefined && count === 0 && !isOfInput
   if (reason === undefined || isBeforeAll) return error
   const place = failure === undefined ? '' : `the record in line ${failure.line} failed: `
-  return new ToolFailure(`${place}${reason} (${summary})`)
+  const again = isOfInput && count > 0 ? '; a second run would repeat them' : ''
+  return new ToolFailure(`${place}${reason} (${summary})${again}`)
 }

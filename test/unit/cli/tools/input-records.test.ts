@@ -183,6 +183,8 @@ describe('tables', () => {
     ['id,city\n1,Oslo\n\nname,a,b\nx,y,z\n', 4],
     ['a,b,c\nx,y,z\n\nd,e,f,g\nw,x,y,z\n', 4],
     ['name\nAnn\nDoe,Jane\n', 3],
+    ['region,total\nNorth,15\n\nBy Ann, Finance, London\nPrinted 3 May, 2024, page 1\n', 4],
+    ['city\nOslo\nRome\n\nSource: ONS, Census\nContact: a, b\n', 5],
     ['name\nAnn\nBob\nCid\nDan\nEve\nDoe,Jane\nRoe,Kim\n', 7],
   ])('are not skipped as the title of a wider line: %j', async (text, line) => {
     expect(await read('t.csv', text)).toMatchObject({
