@@ -34,6 +34,10 @@ export interface Unrest {
   readonly recent: readonly string[]
   /** True if all of `recent` is about writes, and no consumer has worked. */
   readonly hasOnlyWrites?: boolean
+  /** True if consumers have worked only on topics to which a client still writes. */
+  readonly hasOnlyBeats?: boolean
+  /** For each such topic, a line on how to leave it out. */
+  readonly ofBeats?: readonly string[]
 }
 
 interface Times {
@@ -45,6 +49,8 @@ interface Times {
   readonly isCut?: boolean
 }
 
+/** How long a consumer may take for one record of a heartbeat. */
+const BEAT_MS = 1_000
 const CUT = 'The time limit of the test has ended this wait, so raise that first.'
 
 /**
@@ -57,18 +63,26 @@ export function idleProbe(
   { lookMs, quietMs, timeoutMs, isCut }: Times,
 ): () => Promise<true | NotYet> {
   const startMs = clock.monotonicMs()
+  /** When nothing was last unfinished, and only a heartbeat was written and read. */
+  let beatingMs = Number.NEGATIVE_INFINITY
   return async () => {
     const waitedMs = Math.floor(clock.monotonicMs() - startMs)
     if (waitedMs < lookMs) return new NotYet(`it needs ${lookMs} ms of quiet`)
-    const { gone, ofStreamsGroups = [], unfinished, recent, hasOnlyWrites } = await unrest()
+    const found = await unrest()
+    const { gone, ofStreamsGroups = [], unfinished, recent, hasOnlyWrites, ofBeats = [] } = found
     const work = [...gone.map(({ line }) => line), ...ofStreamsGroups, ...unfinished]
     const lines = (work.length > 0 ? work : recent).slice(0, SHOWN_LINES)
     if (lines.length === 0) return true
-    const complaint = `the application has not finished:\n${lines.join('\n')}`
-    const isSettling = work.length === 0 && !hasOnlyWrites
-    if (waitedMs < timeoutMs + (isSettling ? quietMs : 0)) return new NotYet(complaint)
-    // A client that writes until the timeout has a heartbeat.
-    if (work.length === 0 && hasOnlyWrites) return true
+    const isBeating = work.length === 0 && (hasOnlyWrites || found.hasOnlyBeats)
+    if (isBeating) beatingMs = waitedMs
+    // A client that writes until the end has a heartbeat. Its consumer may hold a beat just then.
+    const endMs = timeoutMs + (work.length === 0 && !hasOnlyWrites ? quietMs : 0)
+    if (isBeating && waitedMs >= endMs) return true
+    const mayHoldBeat =
+      ofBeats.length > 0 && waitedMs < Math.min(beatingMs, timeoutMs + quietMs) + BEAT_MS
+    const all = [...lines, ...ofBeats.slice(0, SHOWN_LINES)]
+    const complaint = `the application has not finished:\n${all.join('\n')}`
+    if (waitedMs < endMs || mayHoldBeat) return new NotYet(complaint)
     const error = new Error(`after ${waitedMs} ms: ${complaint}${isCut ? `\n${CUT}` : ''}`)
     throw Object.defineProperty(error, 'code', { value: 'ETIMEDOUT' })
   }

@@ -28,9 +28,11 @@ export async function unrestOf(
   // The line about a consumer says more than that nobody has got its records.
   const unfinished =
     owed.length > 0 ? owed : await unreadTopics(view, consumers, sources, options, watched)
-  const found = { gone, unfinished, ofStreamsGroups: work.ofStreamsGroups }
+  const counted = new Set(all.map((it) => it.replica.topic))
+  const beats = work.beats(counted)
+  const found = { gone, unfinished, ofStreamsGroups: work.ofStreamsGroups, ofBeats: beats.lines }
   if (unfinished.length > 0) return { ...found, recent: [] }
-  const { ofConsumers, ofWriters } = work.recentActivity(new Set(all.map((it) => it.replica.topic)))
+  const { ofConsumers, ofWriters } = work.recentActivity(counted)
   const recent = [ofConsumers, ofWriters, writeUnderWay(all) ?? []].flat()
-  return { ...found, recent, hasOnlyWrites: ofConsumers.length === 0 }
+  return { ...found, recent, hasOnlyWrites: ofConsumers.length === 0, hasOnlyBeats: beats.isAll }
 }

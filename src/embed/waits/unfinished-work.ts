@@ -287,6 +287,22 @@ export class UnfinishedWork {
     return { ofWriters, ofConsumers }
   }
 
+  /**
+   * Returns a line for each topic that is read, and to which a client has written within the quiet
+   * time. `isAll` says that consumers have worked on no other topic in that time.
+   */
+  beats(counted: ReadonlySet<string>): { lines: string[]; isAll: boolean } {
+    const { nowMs, writes, workedAtMs } = this.#known
+    const sinceMs = nowMs - (this.#options.quietMs ?? QUIET_MS)
+    const read = [...workedAtMs].filter(([topic, atMs]) => atMs > sinceMs && counted.has(topic))
+    const lines = read.flatMap(([topic]) => {
+      const { clientId, atMs = 0 } = writes.get(topic) ?? {}
+      if (clientId === undefined || atMs <= sinceMs) return []
+      return `If ${topic} has a heartbeat, name the other topics in the option topics, and ignore no group.`
+    })
+    return { lines, isAll: lines.length === read.length }
+  }
+
   /** Returns the groups that read a topic, and the clients that do so without a group. */
   #readersOf(topic: string): { name: string; isIgnored: boolean }[] {
     const { members, allPositions } = this.#known

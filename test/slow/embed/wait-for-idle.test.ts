@@ -145,6 +145,27 @@ describe('waitForIdle', () => {
     await waitFor(['billing'])
   })
 
+  it('passes beside a heartbeat that is read, but not while an order is unfinished', async () => {
+    const broker = await started({ topics: ['orders', 'beats'] })
+    const stuck = Promise.withResolvers<void>()
+    const producer = await connected(clientOf(broker).producer())
+    for (const topic of ['orders', 'beats']) {
+      const consumer = await connected(clientOf(broker).consumer({ groupId: topic }))
+      await consumer.subscribe({ topic })
+      await consumer.run({ eachMessage: () => (topic === 'orders' ? stuck.promise : sleep(50)) })
+      await broker.waitForConsumer(topic, PATIENT)
+    }
+    onTestFinished(() => stuck.resolve())
+    const beat = () =>
+      producer.send({ topic: 'beats', messages: [{ value: '' }] }).then(() => sleep(200))
+    const wait = () =>
+      repeatedDuring(broker.waitForIdle({ quietMs: 2_000, timeoutMs: 4_000 }), beat)
+    await broker.produce('orders', ['tea'])
+    await expect(wait()).rejects.toThrow(/orders-0.*If beats has a heartbeat/s)
+    stuck.resolve()
+    await wait()
+  })
+
   it('fails for each topic of which nobody has got what the test has written', async () => {
     const broker = await started({ topics })
     const { consumer } = await billing(broker)
