@@ -48,8 +48,8 @@ const INHERITED = [
   'ottla.schema.registry.mode.mutability',
   ...LENDING_KEYS,
 ] as const
-/** An application that keeps the run's registry then meets unknown ids, and not other schemas. */
-const FIRST_OWN_SCHEMA_ID = 201
+/** Each added broker has other schema ids, so a wrong registry gives an error, and no wrong value. */
+const SCHEMA_IDS = { first: 201, perBroker: 1_000, maxBrokers: 1_000_000 }
 const AUDIT = 'ottla.audit.log.enable'
 
 interface PortOwner {
@@ -70,6 +70,7 @@ export class AdminPort {
   readonly #listener: ListenerConfig | undefined
   #security: ListenerSecurity = withoutSecurity('')
   #hasTls = false
+  #added = 0
   #audit: ServiceAudit | undefined
   /** Resolves when the broker is ready. Requests wait for it, so an open port is safe to use. */
   readonly #served: Promise<void>
@@ -195,11 +196,13 @@ export class AdminPort {
     this.instruments.noteOtherClient()
     const hasRegistry =
       config.get('ottla.schema.registry.port') !== null || !!this.#owner.hasOtherRegistry
+    const firstId =
+      SCHEMA_IDS.first + SCHEMA_IDS.perBroker * (this.#added++ % SCHEMA_IDS.maxBrokers)
     const defaults = {
       // On loopback, connectors could otherwise write in any folder of the machine.
       'ottla.connect.allowed.folders': '',
       ...registryAccessLike(config),
-      ...(hasRegistry && { 'ottla.schema.registry.first.id': FIRST_OWN_SCHEMA_ID }),
+      ...(hasRegistry && { 'ottla.schema.registry.first.id': firstId }),
     }
     return {
       ...options,

@@ -1,7 +1,9 @@
 // Turns the options of `startBroker` and `startCluster` into the description of a cluster.
+
 import { commandLineSetting, withOldNames } from '../../config/settings.ts'
 import { userSettings } from '../../config/users.ts'
 import { machineNow } from '../../env/node/clock.ts'
+import { environmentVariables } from '../../env/node/process/variables.ts'
 import { type ClusterSpec, ENTRIES } from '../../launch/cluster-spec.ts'
 import { LOOPBACK } from '../../launch/node-settings.ts'
 import type { StartClusterOptions } from '../contract/contract.ts'
@@ -22,6 +24,9 @@ const CLUSTER_DEFAULTS: Readonly<Record<string, string>> = {
   'controller.quorum.fetch.timeout.ms': '800',
 }
 
+/** An application with the registry of the shell then meets unknown ids, and not other schemas. */
+const FIRST_OWN_SCHEMA_ID = '1000000'
+
 /** Describes a cluster of `brokers` nodes, or a broker if that option is missing. */
 export async function librarySpec(
   options: StartClusterOptions,
@@ -31,9 +36,11 @@ export async function librarySpec(
   const entry = brokers === undefined ? ENTRIES.startBroker : ENTRIES.startCluster
   const source = entry.name
   const { host = LOOPBACK, port = 0, settings } = propertiesOf(options, source)
+  const usesOtherRegistry = !options.schemaRegistry && environmentVariables()['SCHEMA_REGISTRY_URL']
   const defaults = Object.entries({
     ...testSettings(options),
     ...declaredSettings(options),
+    ...(usesOtherRegistry && { 'ottla.schema.registry.first.id': FIRST_OWN_SCHEMA_ID }),
     'ottla.storage': storage === 'memory' ? 'memory' : 'disk',
     ...(brokers !== undefined && clusterDefaults(brokers, options.replicationFactor)),
   }).map(([key, value]) => ({ key, value, source }))

@@ -1,7 +1,12 @@
 // Each broker and each cluster of a test has a registry that fits its records.
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { connectBroker, type StartBrokerOptions, startCluster } from '../../../src/embed/index.ts'
+import {
+  connectBroker,
+  type StartBrokerOptions,
+  startBroker,
+  startCluster,
+} from '../../../src/embed/index.ts'
 import { matchers } from '../../../src/embed/runners/matchers.ts'
 import { startSharedBroker } from '../../../src/embed/runners/shared-broker.ts'
 
@@ -66,6 +71,20 @@ it("no record with an id of the run's registry passes for another one", async ()
   await expect(expectNo({ value: { refund: 'a' } })).rejects.toThrow('no schema has this id')
   await expectNo({ key: 'b', value: { refund: 'a' } })
   await expectNo({ value: Buffer.of(1) })
+})
+
+it('no two brokers of a run give the same id', async () => {
+  const { adminUrl, variables } = await runWith({ schemaRegistry: true })
+  vi.stubEnv('SCHEMA_REGISTRY_URL', variables['SCHEMA_REGISTRY_URL'])
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const ids = [await register(variables['SCHEMA_REGISTRY_URL'], 'a', 'a')]
+  const added = () => connectBroker({ adminUrl, newBroker: {} })
+  for (const start of [added, added, () => startBroker()]) {
+    await using broker = await start()
+    await broker.produce('orders', [{ value: 'tea' }], { valueSchema: { schema: '"string"' } })
+    ids.push((await broker.records('orders'))[0].value.readInt32BE(1))
+  }
+  expect(new Set(ids).size).toBe(4)
 })
 
 it("an added registry has the run's compatibility level", async () => {
