@@ -15,7 +15,12 @@ import { readyLinesOf } from './announce.ts'
 import { JvmProject, withAdminPort } from './embedded-kafka.ts'
 import { complain } from './failure.ts'
 import { detachedSelf, reportReady } from './instances/own-instance.ts'
-import { isOfRegistry, namesLeadingElsewhere, refusalOf } from './other-brokers.ts'
+import {
+  addressVariables,
+  isOfRegistry,
+  namesLeadingElsewhere,
+  refusalOf,
+} from './other-brokers.ts'
 import { exitWith, printVerdict } from './output.ts'
 import { type Clusters, isControlled, startClusters } from './run-nodes.ts'
 import type { CommandNodes } from './start.ts'
@@ -127,17 +132,17 @@ async function variablesFor(flags: StartFlags, clusters: Clusters, note: (text: 
     if (registry !== undefined) return registry
     throw new UsageError(`--env ${name} needs --with registry`)
   }
-  const own = {
-    ...usual,
-    ...Object.fromEntries(flags.addressNames.map((it) => [it, addressFor(it)])),
-  }
+  const own = { ...usual }
+  for (const name of flags.addressNames)
+    Object.assign(own, addressVariables(name, addressFor(name), inherited))
   const twice = flags.keptNames.find((name) => name in own)
   if (twice !== undefined) {
     throw new UsageError(`--keep-env cannot keep ${twice}, which gets the address of this run`)
   }
   const others = namesLeadingElsewhere(inherited, clusters.ownAddresses)
   const refused = others.filter((name) => !(name in own) && !flags.keptNames.includes(name))
-  if (refused.length > 0) throw new UsageError(refusalOf(refused, registry !== undefined))
+  if (refused.length > 0)
+    throw new UsageError(refusalOf(refused, inherited, registry !== undefined))
   const replaced = others.filter((name) => own[name] === servers)
   if (replaced.length > 0)
     note(`the program gets ${servers} in place of your ${replaced.join(', ')}`)
