@@ -275,8 +275,7 @@ export class Shell implements Programs {
           : this.#machine.unknowns.mark(this.#machine.place, cause)
     }
     const text = words.join(' ')
-    const mayRun =
-      program === 'xargs' ? args.some((it) => !it.startsWith('-')) : /system ?\(|\| ?"/.test(text)
+    const mayRun = program === 'xargs' ? !onlyPrints(args) : /system ?\(|\| ?"/.test(text)
     if (mayRun && /^(xargs|awk)$/.test(program)) this.#machine.fail('', mark)
     if (!/^(echo|printf)$/.test(program)) this.#record(words, state)
     if (
@@ -362,6 +361,14 @@ export class Shell implements Programs {
     }
     return command
   }
+}
+
+/** Reports whether the command of xargs is `echo` or `printf`, of which the first is its default. */
+function onlyPrints(args: readonly string[]): boolean {
+  const command = args.find(
+    (it, at) => !it.startsWith('-') && !/^-[InPLd]$/.test(args[at - 1] ?? ''),
+  )
+  return /^(echo|printf)$/.test(command ?? 'echo')
 }
 
 function originOf(path: string, source: string): Origin {

@@ -49,6 +49,12 @@ describe('a script', () => {
     )
   })
 
+  it('may print what is unknown through xargs', async () => {
+    const listed = `${CREATE} a\nkafka-acls --list | sort | xargs`
+    expect((await withScript(`${listed} -I {} echo "rules: {}"`)).names).toEqual(['a'])
+    await expect(withScript(`${listed} -n 1 ${CREATE}`)).rejects.toThrow('--skip-setup')
+  })
+
   it('is left out by --skip-setup, also that of a broker', async () => {
     const text = `${kafka(`command: [sh, -c, '${CREATE} %%(date); /etc/kafka/docker/run']`)}
   seed: {image: edenhill/kcat, command: -b kafka -t a -P /records}
