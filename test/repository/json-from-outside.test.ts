@@ -28,6 +28,7 @@ const UNLIMITED = {
   'what a test reads from its own broker': [
     'src/embed/contract/gateway-call.ts',
     'src/embed/records/stored-record.ts',
+    'src/embed/runners/record-comparison.ts',
   ],
   'a body of at most 64 KiB, or what was stored from one': [
     'src/services/webhooks/subscription.ts',

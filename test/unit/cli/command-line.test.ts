@@ -37,6 +37,7 @@ const nothing: StartFlags = {
   racks: [],
   addressNames: [],
   keptNames: [],
+  skippedSetups: [],
   detach: false,
   host: undefined,
   port: undefined,

@@ -12,7 +12,7 @@ export const command: BrokerCommand = {
       usage: [
         'ottla cluster [OPTIONS]',
         'ottla cluster status [--data-dir DIR] [-o json]',
-        `ottla cluster ${NODE_ACTIONS.join('|')} NODE [--data-dir DIR]`,
+        `ottla cluster ${NODE_ACTIONS.join('|')} NODE [OPTIONS]`,
       ],
     },
     {
