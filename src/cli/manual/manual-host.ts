@@ -72,7 +72,11 @@ export class Manual {
       !QUESTIONS.test(first.page.path) ||
       first.headingShare < GOOD_MATCH
     ) {
-      return this.#list(query, matches, MAX_SUGGESTED, 'Put --search before your words.')
+      // A question with fewer of the words gives way to a section that is named by all of them.
+      const [second, ...rest] = others
+      const givesWay = first && QUESTIONS.test(first.page.path) && second?.isNamed
+      const listed = givesWay ? [second, first, ...rest] : matches
+      return this.#list(query, listed, MAX_SUGGESTED, 'Put --search before your words.')
     }
     const close = others.filter(({ score }) => score > first.score / 2).slice(0, MAX_AFTER_ANSWER)
     const parts = [

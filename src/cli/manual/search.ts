@@ -11,6 +11,8 @@ export interface Match {
   readonly score: number
   /** How much of the query the heading has, from 0 to 1. Rare words count more. */
   readonly headingShare: number
+  /** Whether the heading and the title of its page have all words of the query. */
+  readonly isNamed: boolean
 }
 
 /** Each section below the title of these pages answers one frequent question. */
@@ -70,7 +72,9 @@ export function search(pages: readonly Page[], query: string, isKey: boolean): M
     const headingShare = shareIn(section.heading)
     const inHeading = headingShare * (QUESTIONS.test(page.path) ? 2 : 1)
     const score = 2 * inText + best + inHeading + shareIn(title) / 2
-    return [{ page, title, section, excerpt, headingShare, score: score * weightOf(page, isKey) }]
+    const isNamed = shareIn(`${title} ${section.heading}`) === 1
+    const match = { page, title, section, excerpt, headingShare, isNamed }
+    return [{ ...match, score: score * weightOf(page, isKey) }]
   })
   return matches.sort((a, b) => b.score - a.score)
 }

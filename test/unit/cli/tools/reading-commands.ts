@@ -37,7 +37,7 @@ export const READS: readonly Read[] = [
     },
   ],
   ['topic describe TOPIC -o json', /"endOffset": 2.*"endOffset": null/, { whole: /^0 (?!.*null)/ }],
-  ['topic analyze TOPIC', /^0 \w+: 2 of the .*left out: 1/, { whole: /^0 whole: all 4 records/ }],
+  ['topic analyze TOPIC', /^1 \w+: 2 of the .*left out: 1/, { whole: /^0 whole: all 4 records/ }],
   ['topic analyze TOPIC -o json', /"isWhole": false/, { whole: /"isWhole": true/ }],
   [
     'group list',
