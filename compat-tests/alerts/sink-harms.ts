@@ -55,7 +55,7 @@ export const SINK_HARMS: readonly Harm[] = [
     afterSql(
       'alter table t alter n set default 7; insert into t values (3, null)',
       {
-        source: WITHOUT_HEADER,
+        source: { ...WITHOUT_HEADER, 'value.converter.replace.null.with.default': 'true' },
       },
       'table t',
       KEEP_NULL,

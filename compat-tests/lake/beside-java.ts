@@ -45,7 +45,11 @@ interface Case {
   readonly transform?: Plugin
 }
 
-const json = (config: Config = {}): Plugin => ({ className: JSON_CONVERTER, config })
+const JAVA_DEFAULT = { 'replace.null.with.default': 'true' }
+const json = (config: Config = {}): Plugin => ({
+  className: JSON_CONVERTER,
+  config: { ...JAVA_DEFAULT, ...config },
+})
 const KEEPING_NULL = json({ 'replace.null.with.default': 'false' })
 const PLAIN = json({ 'schemas.enable': 'false', 'replace.null.with.default': 'false' })
 
@@ -139,10 +143,11 @@ const GROUPS: Record<string, readonly Case[]> = {
 async function ours({ record: given, converter, transform }: Case) {
   // Debezium drops truncates by default.
   const own = transform?.className === EXTRACT_NEW_RECORD_STATE && {
+    ...JAVA_DEFAULT,
     'ottla.drop.truncates': 'true',
   }
   const record = transform
-    ? transformOf(transform.className, { ...transform.config, ...own })(given)
+    ? transformOf(transform.className, { ...own, ...transform.config })(given)
     : given
   if (record === undefined) return null
   const { toBytes } = await converterOf(converter.className, converter.config)

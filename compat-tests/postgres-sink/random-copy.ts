@@ -34,7 +34,7 @@ const SETUPS = [
   { createsTables: false, hasSchemas: false, source: STRINGS },
 ]
 /** These warnings are for consumers that do not read the source's header, and excuse nothing. */
-const FOR_OTHERS = /converters write a default|that updates leave out/
+const FOR_OTHERS = /that updates leave out/
 const COLUMNS_OF_TABLE = 7
 const ROUNDS = 3
 const CHANGES_OF_ROUND = 6

@@ -145,9 +145,11 @@ export const standInChecks: Checks = {
     match(sink.dead[0]!.message, /did not send "id" of its key/)
     match(sink.dead[1]!.message, /is no JSON object/)
     await sink.put(flat(fields, { id: 5, stock: 7 }, { null: ['amount'] }))
+    deepEqual(sink.progress, {})
+    await sink.put(flat(fields, { id: 5, stock: 7 }, { unchanged: ['amount'] }))
     match(told(sink), /"amount": .*renamed the field/)
     const names = Array.from({ length: 1_000 }, (_, at) => `column${at}`)
-    await sink.put(flat(fields, { id: 6 }, { null: names }))
+    await sink.put(flat(fields, { id: 6 }, { unchanged: names }))
     match(told(sink), /^.{1,1500}, and more: /)
   },
 }

@@ -56,6 +56,7 @@ const connectors = (prefix: 'ours' | 'theirs') =>
     return connectorOf(server, `${prefix}_${name}`, {
       'database.user': user,
       ...DEBEZIUM_DEFAULTS,
+      ...(prefix === 'ours' && { 'value.converter.replace.null.with.default': 'true' }),
       ...config,
     })
   })

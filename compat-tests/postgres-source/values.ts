@@ -135,7 +135,6 @@ export const valueChecks: Checks = {
       insert into t values (1, 1, array_fill(1, '{3000}')), (2, null, '{}'), (3, 'NaN', '{}')`)
     await pipeline.start(WARNS)
     deepEqual(await headersAfter(pipeline), [{}, { null: ['n'] }, { unconverted: ['n'] }])
-    await warning(pipeline, /public.t.n is NULL .* replace.null.with.default/)
     const changes = `update t set n = null where id = 1; update t set id = 4, n = 1 where id = 1;
       alter table t replica identity full; delete from t where id = 2`
     deepEqual(await headersAfter(pipeline, changes), [

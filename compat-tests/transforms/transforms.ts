@@ -87,6 +87,13 @@ function payloadOf({ outcome, value }: Result): string {
   return exactText(isExactObject(json) ? json['payload']! : json)
 }
 
+/** Gives Java's transforms our default. Those without that key ignore it. */
+function keepingNull(config: Case['config']): Case['config'] {
+  const keys = Object.keys(config).flatMap((key) => /^transforms\.[^.]+\.(?=type$)/.exec(key) ?? [])
+  const defaults = keys.map((prefix) => [`${prefix}replace.null.with.default`, 'false'])
+  return { ...Object.fromEntries(defaults), ...config }
+}
+
 const examples = EXAMPLES.map(([type, config, value]) => ({
   config: configOf({ type, ...config }),
   record: recordOf(value),
@@ -97,7 +104,11 @@ const groups = await Array.fromAsync(Object.entries(RANDOM), async ([name, cases
 }))
 const input = [...examples, ...groups.flatMap(({ cases }) => cases)]
   .map(({ config, record }) =>
-    JSON.stringify({ config, offset: record.origin?.offset, ...written(record) }),
+    JSON.stringify({
+      config: keepingNull(config),
+      offset: record.origin?.offset,
+      ...written(record),
+    }),
   )
   .join('\n')
 const options = [

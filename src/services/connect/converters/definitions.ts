@@ -107,7 +107,7 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
         ['BASE64', 'NUMERIC'],
         'How decimals are written. Both forms are read.',
       ),
-      flag('replace.null.with.default', true, "Whether null becomes the field's default."),
+      flag('replace.null.with.default', false, "Whether null becomes the field's default."),
       optional(
         'schema.content',
         'STRING',
@@ -139,7 +139,7 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
         "Whether a source that registers nothing writes in the subject's latest schema.",
       ),
       flag('connect.meta.data', true, 'Whether schemas have the properties connect.*.'),
-      flag('ignore.default.for.nullables', false, 'Whether null stays in place of a default.'),
+      flag('ignore.default.for.nullables', true, 'Whether null stays in place of a default.'),
     ],
     ignored: [
       ...OF_REGISTRY.ignored,

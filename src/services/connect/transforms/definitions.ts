@@ -35,7 +35,7 @@ const extractNewRecordState: PluginDefinition = {
     key('add.headers', null, 'Fields of the envelope to add as headers.', LIST),
     key('add.headers.prefix', '__', 'Stands before the names of added headers.'),
     key('route.by.field', null, 'The column whose value becomes the topic.'),
-    key('replace.null.with.default', 'true', 'Whether rewriting replaces null by defaults.', FLAG),
+    key('replace.null.with.default', 'false', 'Whether rewriting replaces null by defaults.', FLAG),
   ],
   unsupported: {
     'drop.fields.header.name': {},

@@ -113,7 +113,7 @@ function referred(envelope: Data, { struct, field, name }: Reference): Data {
 /** Returns a function that adds `__deleted` and the fields of `add.fields` to a row. */
 function extending(config: Config, marksDeletes: boolean) {
   const references = referencesOf(config, 'add.fields')
-  const replacesNull = marksDeletes && config['replace.null.with.default'] !== 'false'
+  const replacesNull = marksDeletes && config['replace.null.with.default'] === 'true'
   /** The extended schemas, keyed by the envelope's, so that deletes and updates share one. */
   const schemas = new WeakMap<Schema, Schema>()
   return (envelope: Data, row: Data, isDelete: boolean): Data => {

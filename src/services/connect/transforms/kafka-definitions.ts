@@ -30,7 +30,7 @@ export const CAST_TYPES = [
 const LIST = { type: 'LIST' } as const
 const DEFAULTS = flag(
   'replace.null.with.default',
-  true,
+  false,
   "Whether null becomes the field's default.",
 )
 const SYNTAX = choice('field.syntax.version', ['V1', 'V2'], 'With V2, a.b names a nested field.')

@@ -25,7 +25,7 @@ export function avroConverter(registry: RegistryClient, config: Config, isKey: b
       const type = typeOf(target)
       // Confluent's serializers write a top-level `bytes` value without its length.
       if (type.kind === 'bytes') return (value) => withSchemaId(target.id, bytesOf(value))
-      const write = avroWriter(schema, type, config['ignore.default.for.nullables'] === 'true')
+      const write = avroWriter(schema, type, config['ignore.default.for.nullables'] !== 'false')
       return (value) => {
         output.begin(target.id)
         write(output, value)

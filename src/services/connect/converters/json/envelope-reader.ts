@@ -36,7 +36,10 @@ export function payloadReader(schemaText: string, style: ReadStyle): PayloadRead
   if (embedded === null) return (json) => ({ schema: null, value: json.value() })
   const schema = parseEmbedded(embedded)
   // Debezium's nulls are kept, since its defaults may be values that the table never had.
-  const read = valueReader(schema, isOfDebezium(schema) ? { ...style, replacesNull: false } : style)
+  const read = valueReader(
+    schema,
+    isOfDebezium(schema) ? { ...style, replacesNull: false, fillsMissing: false } : style,
+  )
   return (json) => ({ schema, value: read(json) })
 }
 

@@ -19,11 +19,11 @@ export function jsonConverter(config: Config, setting: string, logger?: Logger):
   const hasSchemas = config['schemas.enable'] !== 'false'
   const style: JsonStyle = {
     hasNumericDecimals: config['decimal.format'] === 'NUMERIC',
-    replacesNullWithDefault: config['replace.null.with.default'] !== 'false',
+    replacesNullWithDefault: config['replace.null.with.default'] === 'true',
   }
   const writers = new WeakMap<Schema, (value: Value) => Buffer>()
   const rounded = roundingWarning(setting, logger)
-  const readStyle = { replacesNull: style.replacesNullWithDefault, rounded }
+  const readStyle = { replacesNull: style.replacesNullWithDefault, fillsMissing: true, rounded }
   const read = hasSchemas
     ? reader(config['schema.content'], readStyle)
     : plainReader(setting, logger)

@@ -22,6 +22,8 @@ export type ValueReader = (json: JsonScanner) => Value
 export interface ReadStyle {
   /** Whether null in an optional field becomes its default. */
   readonly replacesNull: boolean
+  /** Whether an optional field that is left out gets its default, even if null does not. */
+  readonly fillsMissing?: boolean
   /** Called for a number that has more digits than its floating-point type holds. */
   readonly rounded?: (() => void) | undefined
   /** Returns a custom reader for the non-null values of a schema, if there is one. */
@@ -34,11 +36,11 @@ const NOT_BASE64 = /[^\w+/=\s-]/
 /** Building a reader is slow, so callers should cache it for each schema. */
 export function valueReader(schema: Schema, style: ReadStyle): ValueReader {
   const read = style.special?.(schema) ?? presentReader(schema, style)
-  return (json) => (json.skipNull() ? absent(schema, style) : read(json))
+  return (json) => (json.skipNull() ? absent(schema, style.replacesNull) : read(json))
 }
 
-function absent({ defaultValue = null, isOptional }: Schema, style: ReadStyle): Value {
-  if (isOptional) return style.replacesNull ? defaultValue : null
+function absent({ defaultValue = null, isOptional }: Schema, takesDefault: boolean): Value {
+  if (isOptional) return takesDefault ? defaultValue : null
   if (defaultValue !== null) return defaultValue
   throw new DataError('the value is null or missing, but its schema is not optional')
 }
@@ -170,7 +172,8 @@ function structReader(schema: StructSchema, style: ReadStyle): ValueReader {
         json.expect(CLOSE_OBJECT)
       }
       for (field = fields[inOrder]; field !== undefined; field = fields[++inOrder]) {
-        if (values[inOrder] === undefined) values[inOrder] = absent(field.schema, style)
+        if (values[inOrder] !== undefined) continue
+        values[inOrder] = absent(field.schema, style.fillsMissing || style.replacesNull)
       }
     } catch (error) {
       throw field === undefined || error instanceof JsonSyntaxError

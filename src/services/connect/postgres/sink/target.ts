@@ -169,9 +169,7 @@ export class TargetTable {
     }
     if (source !== undefined || notes === undefined) return
     for (const [name, note] of notes.fields) {
-      if (note === 'absent' || !lacks(name)) continue
-      if (note === 'unchanged') this.#warn(table, name, 'transformedUnchanged')
-      else if (!this.#options.hasRealNulls) this.#warn(table, name, 'transformedNull')
+      if (note === 'unchanged' && lacks(name)) this.#warn(table, name, 'transformedUnchanged')
     }
   }
 

@@ -47,7 +47,6 @@ export const WARNINGS = {
     'advice',
     "the column was made from Debezium's envelope without a schema, so decimals and bytes are text in base64, and times are numbers. Send schemas, or create columns yourself.",
   ],
-  transformedNull: ['wrong-values', TRANSFORMED, `${KEEP_NULL}. ${SNAPSHOT}`],
   transformedUnchanged: ['wrong-values', TRANSFORMED, `${FULL_IDENTITY}. ${SNAPSHOT}`],
   lostDelete: [
     'stale-rows',

@@ -14,8 +14,6 @@ export interface Field {
   readonly index: number
   readonly type: ColumnType
   readonly whenNull: Value
-  /** True if converters may write a default for NULL here, and no warning has said so yet. */
-  warnsOfNull: boolean
   /** The type's `lossOf`. It is removed after the first loss, so that one warning is given. */
   lossOf: ColumnType['lossOf']
 }

@@ -140,7 +140,7 @@ export class Table {
       const field = fields[at]!
       const text = row[field.index]
       try {
-        if (text === null) values[at] = this.#null(field)
+        if (text === null) values[at] = field.whenNull
         else values[at] = text === undefined ? this.#unchanged(field) : this.#read(field, text, row)
       } catch (error) {
         if (!(error instanceof UnconvertibleValue)) throw error
@@ -148,19 +148,6 @@ export class Table {
       }
     }
     return values
-  }
-
-  #null(field: Field): Value {
-    if (field.warnsOfNull) {
-      field.warnsOfNull = false
-      const text =
-        `Where ${this.#nameOf(field.index)} is NULL or absent, converters write a default, unless ` +
-        'replace.null.with.default=false (JSON) or ignore.default.for.nullables=true (Avro) is ' +
-        'set with the prefix value.converter. Transforms need the first key too. ' +
-        'The Postgres sink stores NULL either way.'
-      this.#context.warn(adviceOf(this.#nameOf(field.index), text))
-    }
-    return field.whenNull
   }
 
   #read(field: Field, text: string, row: Row): Value {
@@ -237,7 +224,6 @@ export class Table {
         column,
         index,
         type,
-        warnsOfNull: isOptional && defaultValue !== undefined && type.forNull === undefined,
         lossOf: type.lossOf,
         whenNull: type.forNull ?? (isOptional ? null : (defaultValue ?? type.zero)),
       },

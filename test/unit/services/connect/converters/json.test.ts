@@ -184,3 +184,11 @@ it.each([
   const bytes = Buffer.from(JSON.stringify({ schema, payload: { a: null } }))
   expect((await fromBytes('t', bytes)).value).toEqual([a])
 })
+
+it('keeps null by default, and gives its default to a field that is left out', async () => {
+  const { fromBytes, toBytes } = await converterOf('JsonConverter', {})
+  const fields = ['a', 'b'].map((field) => ({ field, type: 'int8', optional: true, default: 4 }))
+  const json = JSON.stringify({ schema: { type: 'struct', fields }, payload: { a: null } })
+  const written = await toBytes('t', await fromBytes('t', Buffer.from(json)))
+  expect(JSON.parse(`${written}`).payload).toEqual({ a: null, b: 4 })
+})

@@ -81,7 +81,10 @@ describe('AvroConverter', () => {
     const strategy = 'io.confluent.kafka.serializers.subject.TopicRecordNameStrategy'
     const converter = await open('AvroConverter', { 'value.subject.name.strategy': strategy })
     const bytes = await converter.toBytes('named', { schema, value: [[null], null] })
-    expect([...bytes!.subarray(5)]).toEqual([0, 2, 0])
+    expect([...bytes!.subarray(5)]).toEqual([2, 0])
+    const replacing = await open('AvroConverter', { 'ignore.default.for.nullables': 'false' })
+    const replaced = await replacing.toBytes('replaced', { schema, value: [[null], null] })
+    expect([...replaced!.subarray(5)]).toEqual([0, 2, 0])
     const small = {
       type: 'int',
       'connect.doc': 'few',

@@ -85,7 +85,7 @@ export const EXAMPLES: readonly Example[] = [
   cast('int32', json('-1.9'), '-1'),
   cast('float32', json('3.141592653589793'), '3.1415927'),
   cast('boolean', json('"TRUE"'), 'true'),
-  cast('a:string', NULL, '{"a":"4"}'),
+  cast('a:string', NULL, '{"a":null}'),
   cast('int8', json('128'), BAD, '-128'),
   cast('float32', json('1e300'), BAD, '"Infinity"'),
   cast('a:float64', BIG, BAD, '{"a":9.007199254740992E15}'),
@@ -120,8 +120,8 @@ export const EXAMPLES: readonly Example[] = [
   parse('YYYY-MM-dd', '1970-01-02', '86400000', '-345600000'),
   parse('dd.MM.yyyy', '1970-01-01T00:00:00.005Z', '5', BAD),
 
-  ['ExtractField$Value', { field: 'a' }, NULL, '4'],
-  ['ExtractField$Value', { field: 'a', 'replace.null.with.default': 'false' }, NULL, 'null'],
+  ['ExtractField$Value', { field: 'a' }, NULL, 'null'],
+  ['ExtractField$Value', { field: 'a', 'replace.null.with.default': 'true' }, NULL, '4'],
   ['ExtractField$Value', { field: 'b' }, NULL, BAD],
   [
     'ExtractField$Value',

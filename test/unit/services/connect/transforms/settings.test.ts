@@ -21,7 +21,7 @@ const change = eventsOf({
 })
 const rowWith = (a: number | null, payload: string | null) =>
   ['e', 't', 'k', payload, 'flat', a, 2, ['nested']] as const
-const ROWS = [rowWith(5e12, '{"x":null}'), rowWith(null, null)]
+const ROWS = [rowWith(5e12 + 7_000, '{"x":null}'), rowWith(null, null)]
 const EVENTS = ROWS.flatMap((row) => [
   change('c', null, row),
   change('u', row, row),
@@ -51,7 +51,7 @@ const SAMPLES: Config = {
 
 /** Settings that are obeyed without a change, as `SETTING OTHER`, because the result is so anyway. */
 const OBEYED = [
-  /^replace.null.with.default=false (delete|drop|add|route|exclude|ottla)/,
+  /^replace.null.with.default=true (delete|drop|add|route|exclude|ottla)/,
   /^(delete[.\w]+=(drop|none|tombstone)|drop.tombstones=true|field.syntax.version=V2) /,
   /^ottla.drop.truncates=true (delete[.\w]+=drop|drop.tombstones)/,
   /^table.op.invalid.behavior=error /,
