@@ -130,6 +130,7 @@ export class Scene {
       'database.dbname': this.name,
       'topic.prefix': this.name,
       'slot.name': this.name,
+      'ottla.tolerated.gaps': 'all',
       ...changes,
     })
   }

@@ -127,7 +127,7 @@ async function postgresSource(): Promise<Client> {
   const server = await database()
   const relay = await Relay.to(server.port)
   server.connectorPort = relay.port
-  await worker.create(connectorOf(server, 'source'))
+  await worker.create(connectorOf(server, 'source', { 'ottla.tolerated.gaps': 'wrong-values' }))
   const send = (id: string, padding: string) =>
     server.query('insert into items values ($1, $2)', { values: [id, padding] })
   return {

@@ -20,7 +20,8 @@ for (const seed of positionals.map(Number)) {
   const edit = (text: string) =>
     (isCompacted ? text : text.replace(/^topic\.creation.*\n/m, '')).replace(
       /^slot\.name=.*\n/m,
-      pooled ? '$&slot.failover=true\n' : '$&',
+      // The year adds columns with defaults and tables with rows, and follows their notices.
+      `$&ottla.tolerated.gaps=all\n${pooled ? 'slot.failover=true\n' : ''}`,
     )
   try {
     await site.start()

@@ -50,6 +50,7 @@ async function createPipeline(ports: readonly number[]): Promise<void> {
     'database.hostname': hosts,
     'database.dbname': 'shop',
     'slot.failover': 'true',
+    'ottla.tolerated.gaps': 'wrong-values',
     'ottla.snapshot.delete.stale.rows': 'true',
   })
   await site.call('connect', 'PUT', '/connectors/shop/config', source)

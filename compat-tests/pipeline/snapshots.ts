@@ -116,7 +116,7 @@ const REFUSALS: Record<string, Refusal> = {
 const checks: Record<string, (source: Source) => Promise<void>> = {
   async 'sinks and queries lose the rows of a truncate, also all of them'() {
     const shop = new Source(site, 'shop')
-    await site.shell('ottla connector update shop skipped.operations=t')
+    await site.shell('ottla connector update shop skipped.operations=t ottla.tolerated.gaps=all')
     const kinds = [copyOf('orders'), revenue, lake, lookUp]
     const results = await Promise.all(kinds.map((kind, at) => kind(site, `result${at}`)))
     for (const rest of ['insert into orders values (2, 1, 5)', 'truncate customers']) {
@@ -148,6 +148,26 @@ const checks: Record<string, (source: Source) => Promise<void>> = {
     )
     await untilEqual(compare)
     await site.call('connect', 'DELETE', '/connectors/keyed')
+  },
+
+  async 'the command in the error for a gap mends the copy, and the source goes on'(source) {
+    await source.create(`${TABLE}; create publication dbz_publication for table t`)
+    await source.call('PATCH', '/config', { 'ottla.tolerated.gaps': null })
+    await source.streams()
+    const harms = {
+      t: 'alter table t alter n type numeric using id / 100.0',
+      u: `create table u as table t; alter table u add primary key (id);
+        commit; alter publication dbz_publication add table u`,
+    }
+    for (const [table, statements] of Object.entries(harms)) {
+      await source.sql(statements)
+      const { kind, text } = await source.harm(new RegExp(`run: .* public.${table}$`, 'm'))
+      equal(kind, 'failed')
+      await site.shell(/run: (.*)/.exec(text)![1]!)
+      await source.streams()
+      await untilEqual(async () => [await source.harms(), []])
+      equal((await source.count(`${source.name}.public.${table}`)).rows, 3)
+    }
   },
 
   async 'a snapshot keeps the rows that a publication without deletes has kept'(source) {

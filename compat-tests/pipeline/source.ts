@@ -39,6 +39,7 @@ export class Source {
       ...configIn('pipeline'),
       // The checks make stale rows with a truncate.
       'skipped.operations': 't',
+      'ottla.tolerated.gaps': 'all',
       ...{ 'database.hostname': '127.0.0.1', 'database.port': `${this.#site.server.port}` },
       ...{ 'database.dbname': name, 'slot.name': name, 'topic.prefix': name, ...config },
     })

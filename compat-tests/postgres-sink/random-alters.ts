@@ -53,6 +53,7 @@ class Run {
 
   constructor(source: Pipeline, client: pg.Client, random: SeededRandom) {
     this.#source = source
+    source.tolerated = 'all'
     this.#client = client
     this.#random = random
     this.#table = new AlteredTable(random)

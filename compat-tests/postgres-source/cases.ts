@@ -22,6 +22,7 @@ export function connectorOf(server: Postgres, name: string, more: Config = {}): 
 
 /** Debezium's defaults skip or alter what ours refuse. */
 export const DEBEZIUM_DEFAULTS: Config = {
+  'ottla.tolerated.gaps': 'all',
   'skipped.operations': 't',
   'include.unknown.datatypes': 'false',
   'event.converting.failure.handling.mode': 'warn',

@@ -11,6 +11,7 @@ import { until } from '../servers/until.ts'
 import { type Checks, Pipeline } from './harness.ts'
 import { DELETING } from './history.ts'
 import { fails, warning } from './mistakes.ts'
+import { refusalOf } from './refusals.ts'
 
 export const DIVERGED = /public\.t may have changes that the database has lost/
 const FAILOVER = { 'slot.failover': 'true' }
@@ -31,6 +32,7 @@ export function onOwnServer(
   return async () => {
     const servers = [await startPostgres({ fsync: 'off', autovacuum: 'off' })]
     const pipeline = new Pipeline(servers[0]!, 'postgres')
+    pipeline.tolerated = 'all'
     pipeline.config = { 'table.exclude.list': 'public.noise', ...config }
     const addStandby = async () => {
       const standby = await startStandby(pipeline.server)
@@ -90,6 +92,9 @@ export const failoverChecks: Checks = {
   'a failover skips nothing, and lost changes have a notice until a snapshot deletes them':
     onOwnServer(async (pipeline, addStandby) => {
       await failOverWithout(pipeline, await addStandby(), 'insert into t values (2)')
+      pipeline.tolerated = undefined
+      for (let start = 0; start < 2; start++) await refusalOf(resume(pipeline), DIVERGED)
+      pipeline.tolerated = 'wrong-values'
       for (let start = 0; start < 2; start++) {
         await resume(pipeline)
         deepEqual(pipeline.summary(), ['r 1', 'c 2', 'c 3'])

@@ -7,6 +7,7 @@ import { GAP_CASES, type GapCase } from './gap-cases.ts'
 import type { Checks, Event, Pipeline } from './harness.ts'
 import { DELETING, resume, stoppedAfter, told } from './history.ts'
 import { warning } from './mistakes.ts'
+import { refusalOf } from './refusals.ts'
 
 const SIGNALS = { 'signal.data.collection': 'public.signals' }
 const FULL = 'alter table t replica identity full'
@@ -45,11 +46,19 @@ const ofGaps = ({ progress }: Pipeline) =>
 
 async function play(pipeline: Pipeline, given: GapCase, isRunning: boolean): Promise<void> {
   const named: GapCase = JSON.parse(JSON.stringify(given).replaceAll('PUB', pipeline.name))
+  pipeline.tolerated = undefined
   await stoppedAfter(pipeline, named.tables, named.config)
   if (isRunning) await resume(pipeline)
   for (const statement of named.statements) await pipeline.sql(statement)
   pipeline.config = { ...pipeline.config, ...named.laterConfig }
-  await (isRunning ? untilChecked(pipeline) : resume(pipeline))
+  const goOn = () => (isRunning ? untilChecked(pipeline) : resume(pipeline))
+  if (given.warning === undefined) await goOn()
+  else {
+    await refusalOf(goOn(), given.warning)
+    const { kinds } = await refusalOf(resume(pipeline), given.warning)
+    pipeline.tolerated = kinds
+    await resume(pipeline)
+  }
   if (given.warning !== undefined) {
     await warning(pipeline, given.warning)
     equal(ofGaps(pipeline).length, 1, told(pipeline))

@@ -81,6 +81,8 @@ export class Pipeline {
   /** The warnings in the log of all tasks. */
   readonly logged: string[] = []
   config: Config = {}
+  /** The gaps that only alert, whatever `config` is. */
+  tolerated: string | undefined
   task: SourceTask | undefined
   #uncommitted: Event[] = []
   readonly #started: SourceTask[] = []
@@ -99,7 +101,8 @@ export class Pipeline {
 
   /** A task that was started before is left as it is, like one that hangs. */
   async start(changes: Config = {}, signal = new AbortController().signal): Promise<void> {
-    const given = { 'database.dbname': this.name, ...this.config, ...changes }
+    const tolerated = this.tolerated && { 'ottla.tolerated.gaps': this.tolerated }
+    const given = { 'database.dbname': this.name, ...tolerated, ...this.config, ...changes }
     const { problems, settings } = validate(connectorOf(this.server, this.name, given))
     ok(settings, JSON.stringify(problems))
     const context = {
@@ -170,6 +173,15 @@ export class Pipeline {
 }
 
 export type Checks = Readonly<Record<string, (pipeline: Pipeline) => Promise<void>>>
+
+/** Returns the checks with a source that alerts at each gap, and goes on. */
+export function alerting(checks: Checks): Checks {
+  const entries = Object.entries(checks).map(([name, body]) => [
+    name,
+    (pipeline: Pipeline) => body(Object.assign(pipeline, { tolerated: 'all' })),
+  ])
+  return Object.fromEntries(entries)
+}
 
 export async function runChecks(server: Postgres, checks: Checks, only = ''): Promise<void> {
   for (const [index, [name, body]] of Object.entries(checks).entries()) {

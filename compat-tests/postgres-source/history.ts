@@ -34,6 +34,7 @@ function assertHidden({ events, history }: Pipeline): void {
 
 export const historyChecks: Checks = {
   async 'migrations that change no row give no notice'(pipeline) {
+    pipeline.tolerated = undefined
     await stoppedAfter(
       pipeline,
       `create table t (id serial primary key, name varchar(9) default 'a', old int);

@@ -161,6 +161,7 @@ export const interruptionChecks: Checks = {
   },
 
   async 'updates of message.key.columns between two parts lose and repeat no row'(pipeline) {
+    pipeline.tolerated = 'all'
     await pipeline.sql(`create table t (id int primary key, version int, pad text);
       insert into t select n, n, ${PAD} from ${ROWS}`)
     pipeline.config = { 'message.key.columns': 'public.t:version' }
@@ -275,6 +276,7 @@ export const interruptionChecks: Checks = {
   },
 
   async 'a snapshot goes on after a new column, but not after a new type of its key'(pipeline) {
+    pipeline.tolerated = 'all'
     await interruptedInNumbered(pipeline)
     await pipeline.sql(
       'alter table numbered add more int; update numbered set version = 1 where id % 99 = 0',

@@ -211,6 +211,7 @@ export const mistakeChecks: Checks = {
   },
 
   async 'changes keep their values when the table has been altered or dropped since'(pipeline) {
+    pipeline.tolerated = 'all'
     await pipeline.sql(`create type mood as enum ('ok');
       create table t (id int primary key, note text, mood mood); create table gone (id int primary key)`)
     await pipeline.start()

@@ -104,6 +104,7 @@ export const restoreChecks: Checks = {
   ),
 
   async 'a position that a user has changed is no restore, nor is another publication'(pipeline) {
+    pipeline.tolerated = 'missing-rows'
     await pipeline.sql('create table t (id int primary key)')
     await pipeline.start()
     await pipeline.catchUp()

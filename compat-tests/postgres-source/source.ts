@@ -3,11 +3,12 @@ import { print } from '../runner/check.ts'
 import { postgresVersion, startPostgres } from '../servers/postgres.ts'
 import { failoverChecks } from './failover.ts'
 import { gapChecks } from './gaps.ts'
-import { runChecks } from './harness.ts'
+import { alerting, runChecks } from './harness.ts'
 import { historyChecks } from './history.ts'
 import { interruptionChecks } from './interruptions.ts'
 import { mistakeChecks } from './mistakes.ts'
 import { optionChecks } from './options.ts'
+import { refusalChecks } from './refusals.ts'
 import { restoreChecks } from './restores.ts'
 import { signalChecks } from './signals.ts'
 import { tlsChecks } from './tls.ts'
@@ -26,8 +27,9 @@ try {
       ...interruptionChecks,
       ...valueChecks,
       ...optionChecks,
-      ...historyChecks,
-      ...gapChecks,
+      ...alerting(historyChecks),
+      ...alerting(gapChecks),
+      ...refusalChecks,
       ...signalChecks,
       ...tlsChecks,
       ...failoverChecks,

@@ -116,6 +116,7 @@ export const valueChecks: Checks = {
   },
 
   async 'the status names the columns in which ALTER TABLE has changed older rows'(pipeline) {
+    pipeline.tolerated = 'all'
     await pipeline.sql('create table t (id serial primary key, a int, b int, c int, d varchar(3))')
     await pipeline.start()
     await pipeline.catchUp()

@@ -1,5 +1,6 @@
 import type { Config, ConfigKey, ConnectorDefinition, Problem } from '../../plugins/definition.ts'
 import { choice, flag, key, textKey } from '../../plugins/key.ts'
+import { TOLERATED_GAPS_KEY } from '../../plugins/tolerated-gaps.ts'
 import { listIn } from '../../plugins/values.ts'
 import { locationsOfServer, problemsOfServer, SSL_MODES } from '../server.ts'
 import { MASK_KEY, maskOf } from './masks.ts'
@@ -73,6 +74,7 @@ const KEYS: readonly ConfigKey[] = [
     'When the rows that exist are read.',
   ),
   flag(DELETES_STALE, false, 'Whether a snapshot deletes the keys that a table no longer has.'),
+  TOLERATED_GAPS_KEY,
   textKey(OVERRIDES, null, 'Each schema.table that has its own SELECT for snapshots.'),
   textKey(`${OVERRIDES}.*`, null, 'The SELECT for that table.'),
   textKey('signal.data.collection', null, 'The schema.table whose new rows ask for snapshots.'),

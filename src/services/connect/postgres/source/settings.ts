@@ -1,5 +1,6 @@
 import { withoutBrackets } from '../../../../base/host-port.ts'
 import type { Config } from '../../plugins/definition.ts'
+import { TOLERATED_GAPS } from '../../plugins/tolerated-gaps.ts'
 import { listIn } from '../../plugins/values.ts'
 import { hostsOf, type Server, sslModeOf } from '../server.ts'
 import { MASK_KEY, maskOf } from './masks.ts'
@@ -94,6 +95,7 @@ export function settingsOf(config: Config, referredKeys: readonly string[] = [])
     keyRules: keyRulesOf(config['message.key.columns']),
     snapshotMode: text('snapshot.mode').replace('never', 'no_data').replace('exported', 'initial'),
     deletesStale: isOn(DELETES_STALE),
+    toleratedGaps: config[TOLERATED_GAPS],
     overrides: new Map(
       listIn(config[OVERRIDES]).map((table) => [
         table.replaceAll('"', ''),

@@ -12,11 +12,12 @@ import { Catalog } from './catalog.ts'
 import { checkMasks } from './check-masks.ts'
 import { checkTypes } from './check-types.ts'
 import type { Batch, SourceContext } from './context.ts'
+import type { NewGap } from './gaps/refusal.ts'
 import { runHeartbeatAction } from './heartbeat-action.ts'
 import { TableHistory } from './history/table-history.ts'
 import { databaseIdOf } from './history/table-states.ts'
 import { monitor } from './monitor.ts'
-import { NOTHING_SENT, type Offset, sourceOffsetOf } from './offset.ts'
+import { NOTHING_SENT, type Offset, sourceOffsetOf, storedOffsetOf } from './offset.ts'
 import { prepare, type StartPlan } from './prepare.ts'
 import { Progress } from './progress.ts'
 import { Replication } from './replication.ts'
@@ -48,7 +49,9 @@ export const startPostgresSource: StartSource = async (context, offsets, stored,
       },
     }
     const shared = await sessions.open({ isPipelined: true, settings: { lock_timeout: '1s' } })
-    const server = { database: await databaseIdOf(shared), version: plan.state.version }
+    const last = storedOffsetOf(settings.prefix, offsets)
+    const database = await databaseIdOf(shared)
+    const server = { database, version: plan.state.version, storedLsn: last?.lsn ?? 0 }
     const history: TableHistory = new TableHistory(ofTables, progress, shared, server, stored)
     const tables = await listTables(plan.connection, settings)
     await history.checkAll(tables, 0)
@@ -65,9 +68,13 @@ export const startPostgresSource: StartSource = async (context, offsets, stored,
     if (plan.replication !== undefined) await history.checkGaps()
     if (plan.hasDiverged) history.gaps.note('diverged')
     if (plan.isFailover !== undefined) history.noteFailover(plan.isFailover)
-    if (plan.willRead) await history.gaps.beginSnapshots(plan.stored?.snapshot)
+    if (plan.willRead) await history.beginSnapshots(tables, plan.stored?.snapshot)
+    // A task that is bound to fail creates no slot.
+    const createsSlot = plan.replication !== undefined && plan.slotLsn === undefined
+    const gaps = createsSlot ? history.refusedGaps(0) : []
+    if (gaps.length > 0) throw history.refusalOf(gaps, undefined).error
     const source = { clock: context.clock, sessions, progress, history, ...ofTables }
-    return new PostgresSource(context, source, plan)
+    return new PostgresSource(context, source, plan, plan.stored && last)
   } catch (error) {
     await sessions.close()
     throw error
@@ -87,8 +94,18 @@ class PostgresSource implements SourceTask {
   #stream: ChangeStream | undefined
   #interrupt: (() => void) | undefined
   #failure: unknown
+  /** The offset of all that has been passed on, unless the last batch has had none. */
+  #last: Offset | undefined
+  #lsn: number
 
-  constructor(context: TaskContext, source: SourceContext, plan: StartPlan) {
+  constructor(
+    context: TaskContext,
+    source: SourceContext,
+    plan: StartPlan,
+    last: Offset | undefined,
+  ) {
+    this.#last = last
+    this.#lsn = plan.stored?.lsn ?? 0
     this.#context = context
     this.#source = source
     this.#timeline = plan.timeline
@@ -101,17 +118,13 @@ class PostgresSource implements SourceTask {
     return new Promise((resolve, reject) => {
       this.#interrupt = () => (signal.aborted ? resolve(undefined) : reject(this.#failure))
       if (signal.aborted || this.#failure !== undefined) return this.#interrupt()
-      this.#batches.next().then(({ value }) => {
-        if (!value) return resolve(undefined)
-        const offset = value.offset && this.#sourceOffsetOf(value.offset, value.records)
-        const history = offset ? this.#source.history.takeChanges() : []
-        resolve({ ...value, offset, history })
-      }, this.#fail)
+      this.#next().then(resolve, this.#fail)
     })
   }
 
   async committed({ offset }: SourceOffset): Promise<void> {
-    this.#replication?.acknowledge(Number(offset['lsn']))
+    // The offset that a refusal stores again may lie beyond a failover.
+    if (this.#failure === undefined) this.#replication?.acknowledge(Number(offset['lsn']))
   }
 
   isTableTopic(topic: string): boolean {
@@ -150,10 +163,36 @@ class PostgresSource implements SourceTask {
     }
   }
 
+  async #next(): Promise<SourceBatch | undefined> {
+    const { settings, history } = this.#source
+    const { value: batch } = await this.#batches.next()
+    if (!batch) return undefined
+    this.#lsn = batch.offset?.lsn ?? this.#lsn
+    let gaps = history.refusedGaps(this.#lsn)
+    if (gaps.length > 0) {
+      await history.clearEmpty(gaps.map(({ table }) => table))
+      gaps = history.refusedGaps(this.#lsn)
+    }
+    if (gaps.length > 0) return this.#refuse(gaps)
+    this.#last = batch.offset && this.#completed(batch.offset, batch.records)
+    if (this.#last === undefined) return { ...batch, offset: undefined, history: [] }
+    const offset = sourceOffsetOf(settings.prefix, this.#last)
+    return { ...batch, offset, history: history.takeChanges(this.#lsn) }
+  }
+
+  /** Fails the task, after a last batch if the command in the error needs its entries. */
+  #refuse(gaps: readonly NewGap[]): SourceBatch {
+    const { settings, history } = this.#source
+    const { error, entries } = history.refusalOf(gaps, this.#last)
+    if (this.#last === undefined || entries.length === 0) throw error
+    this.#failure ??= error
+    return { records: [], offset: sourceOffsetOf(settings.prefix, this.#last), history: entries }
+  }
+
   /** Adds to the offset of a batch what a task needs after a failover or a restore. */
-  #sourceOffsetOf(offset: Offset, records: Batch['records']): SourceOffset {
-    const { prefix, heartbeatTopic } = this.#source.settings
-    if (this.#eventLsn === undefined) return sourceOffsetOf(prefix, offset)
+  #completed(offset: Offset, records: Batch['records']): Offset {
+    const { heartbeatTopic } = this.#source.settings
+    if (this.#eventLsn === undefined) return offset
     if (records.some(({ topic }) => topic !== heartbeatTopic))
       this.#eventLsn = Math.max(this.#eventLsn, endOf(offset))
     const timeline = this.#timeline && {
@@ -161,7 +200,7 @@ class PostgresSource implements SourceTask {
       timeline_lsn: this.#timeline.lsn,
     }
     const sent = this.#stream && { last_sent: this.#stream.lastSent(offset.lsn) }
-    return sourceOffsetOf(prefix, { event_lsn: this.#eventLsn, ...offset, ...timeline, ...sent })
+    return { event_lsn: this.#eventLsn, ...offset, ...timeline, ...sent }
   }
 
   readonly #fail = (error: unknown): void => {

@@ -16,6 +16,8 @@ import { StaleRows } from '../stale/stale-rows.ts'
 import { findGaps, keyGapsOf, treesOf } from './compare.ts'
 import { type Labels, readEnums, renamedColumnsOf } from './enums.ts'
 import { type Feed, feedOf, type Gap, isFeed, leavesRows, MEANT, withGap } from './feed.ts'
+import type { GapGuard } from './guard.ts'
+import type { NewGap } from './refusal.ts'
 import { type Route, readRoutes } from './routes.ts'
 import { OF_COMPACTION, warningsOfGaps } from './warnings.ts'
 
@@ -80,14 +82,20 @@ export class Gaps {
 
   /** Puts the gaps into the status, given that all changes before `sentLsn` are sent. */
   show(sentLsn = this.#sentLsn): void {
-    const { settings, progress } = this.#context
     this.#sentLsn = sentLsn
-    const isCompacted = (feed: Feed) => this.#isCompacted(topicOf(settings, feed)) === true
-    progress.warnOf(
-      'gaps',
-      warningsOfGaps(this.stale, [...this.#feeds.values()], sentLsn, isCompacted),
-    )
+    const feeds = [...this.#feeds.values()]
+    const notices = warningsOfGaps(this.stale, feeds, sentLsn, this.#hasCompactedTopic)
+    this.#context.progress.warnOf('gaps', notices)
   }
+
+  /** Returns the gaps that must not be stored with an offset at `lsn`. */
+  refusedBy(guard: GapGuard, lsn: number): NewGap[] {
+    const feeds = this.#feeds.values().filter(({ gaps }) => gaps.length > 0)
+    return feeds.flatMap((feed) => guard.ofFeed(feed, lsn, this.#hasCompactedTopic)).toArray()
+  }
+
+  readonly #hasCompactedTopic = (feed: Feed): boolean =>
+    this.#isCompacted(topicOf(this.#context.settings, feed)) === true
 
   noteTopics(compacted: ReadonlyMap<string, boolean>): void {
     // Where a transform has renamed a table's topic, it may be any of the others.

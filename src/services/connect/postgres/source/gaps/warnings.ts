@@ -80,6 +80,20 @@ const OF_KEY = ['keyless', 'ambiguous', 'shared']
 
 const isKnown = (kind: string): kind is GapKind => Object.hasOwn(KINDS, kind)
 
+/** Whether a gap of this kind has a notice, when all changes before `sentLsn` are sent. */
+export function isShown(
+  settings: Settings,
+  feed: Feed,
+  kind: string,
+  sentLsn: number,
+  isCompacted: (feed: Feed) => boolean,
+): boolean {
+  if (feed.sentAs !== feed.oid) return kind === 'removed' && isCopied(settings, feed)
+  // The log may still bring the truncate.
+  if (kind === 'emptied') return feed.filesLsn <= sentLsn
+  return !OF_COMPACTION.includes(kind) || isCompacted(feed)
+}
+
 /** Returns one notice for each kind of gap, when all changes before `sentLsn` are sent. */
 export function warningsOfGaps(
   stale: StaleRows,
@@ -88,19 +102,15 @@ export function warningsOfGaps(
   isCompacted: (feed: Feed) => boolean,
 ): Notice[] {
   const { settings } = stale
-  const isShown = (feed: Feed, kind: string) => {
-    if (feed.sentAs !== feed.oid) return kind === 'removed' && isCopied(settings, feed)
-    // The log may still bring the truncate.
-    if (kind === 'emptied') return feed.filesLsn <= sentLsn
-    return !OF_COMPACTION.includes(kind) || isCompacted(feed)
-  }
   const all = feeds.flatMap((feed) =>
     feed.gaps.flatMap((gap) => {
       const [kind, part] = [kindOf(gap), partOf(gap)]
       const isColumn = kind === 'renamed' || kind === 'unchanged'
       const whole = isColumn ? `${nameOf(feed)}.${part}` : `${part} of ${nameOf(feed)}`
       const name = part === '' || kind === 'kept' ? nameOf(feed) : whole
-      return isKnown(kind) && isShown(feed, kind) ? { kind, name, feed, gap } : []
+      return isKnown(kind) && isShown(settings, feed, kind, sentLsn, isCompacted)
+        ? { kind, name, feed, gap }
+        : []
     }),
   )
   const order = Object.keys(KINDS)

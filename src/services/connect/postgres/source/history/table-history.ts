@@ -11,12 +11,15 @@ import {
   type TableName,
 } from '../catalog.ts'
 import { Gaps } from '../gaps/gaps.ts'
+import { GapGuard } from '../gaps/guard.ts'
+import { type NewGap, refusalOf } from '../gaps/refusal.ts'
 import { isSkippedTruncate } from '../losses.ts'
+import type { Offset, Snapshot } from '../offset.ts'
 import type { Progress } from '../progress.ts'
 import { captures, topicOf } from '../settings.ts'
 import { OBSTACLES, type Obstacle } from '../stale/obstacles.ts'
 import { Table, type TableContext } from '../table.ts'
-import type { ListedTable } from '../tables.ts'
+import { type ListedTable, snapshotTablesOf } from '../tables.ts'
 import {
   changedKeySchemasOf,
   compare,
@@ -57,6 +60,12 @@ export class TableHistory {
   readonly #tables = new Map<number, KnownTable>()
   /** The entries that the next batch stores, by their database and table. */
   readonly #changes = new Map<string, HistoryEntry>()
+  readonly #guard: GapGuard
+  /** The tables with a column that is in doubt, or that no event has had. */
+  readonly #altered = new Set<number>()
+  /** The tables that this task's snapshot has yet to send, and those that nothing sends. */
+  readonly #awaited = new Set<number>()
+  #unpublished: ReadonlySet<number> = new Set()
   /** True once the tables have been listed. A table that is unknown then has appeared since. */
   #hasListed: boolean
   #sentLsn = 0
@@ -66,7 +75,7 @@ export class TableHistory {
     context: Context,
     progress: Progress,
     connection: Connection,
-    { database, version }: { database: string; version: number },
+    { database, version, storedLsn }: { database: string; version: number; storedLsn: number },
     stored: readonly HistoryEntry[],
   ) {
     this.connection = connection
@@ -87,6 +96,11 @@ export class TableHistory {
       { settings, topics, progress, connection, version, store: this.#store },
       ofGaps,
     )
+    this.#guard = new GapGuard(this.gaps.stale)
+    this.#guard.noteStored(
+      stored.filter(({ id }) => id['database'] === database),
+      storedLsn,
+    )
   }
 
   get hasChanges(): boolean {
@@ -98,11 +112,53 @@ export class TableHistory {
     return [...this.#tables.values()].flatMap((table) => goneNamesOf(this.#context.settings, table))
   }
 
-  /** Returns the entries that have changed since the last call. */
-  takeChanges(): HistoryEntry[] {
+  /** Returns the entries that have changed since the last call, for an offset at `lsn`. */
+  takeChanges(lsn: number): HistoryEntry[] {
     const changes = [...this.#changes.values()]
     this.#changes.clear()
+    this.#guard.noteStored(changes, lsn)
     return changes
+  }
+
+  /** Returns the gaps for which no batch with an offset at `lsn` may be sent. */
+  refusedGaps(lsn: number): NewGap[] {
+    const { settings, topics } = this.#context
+    const ofTables = [...this.#altered].flatMap((oid) => {
+      const table = this.#tables.get(oid)
+      if (table === undefined || this.#awaited.has(oid) || this.#unpublished.has(oid)) return []
+      // The events of an outbox stay right, whatever becomes of its rows.
+      return topics.holdsTable(topicOf(settings, table)) ? this.#guard.ofTable(table, lsn) : []
+    })
+    return [...ofTables, ...this.gaps.refusedBy(this.#guard, lsn)]
+  }
+
+  /**
+   * Returns the error for gaps that were found after the offset `last`, if the task can resume at
+   * one. Its command needs the stored names of the tables, so `entries` has those of the new ones.
+   */
+  refusalOf(gaps: readonly NewGap[], last: Pick<Offset, 'snapshot'> | undefined) {
+    const tables = new Map(gaps.map(({ table }) => [table.oid, table]))
+    const unknown = [...tables.values()].filter(
+      (one) => this.#guard.storedNameOf(one) !== nameOf(one),
+    )
+    const entries = unknown.flatMap(({ oid }): HistoryEntry[] => {
+      const value = this.#tables.get(oid)
+      const id = { database: this.#database, table: oid }
+      return value === undefined || this.#altered.has(oid) ? [] : [{ id, value }]
+    })
+    const takesRequests =
+      last !== undefined && (!last.snapshot || last.snapshot.all_changes === true)
+    const offersSnapshot = takesRequests && entries.length === unknown.length
+    return { error: refusalOf(this.gaps.stale, gaps, offersSnapshot), entries }
+  }
+
+  /** Notes that this task is about to take a snapshot of all that is not `sent`. */
+  async beginSnapshots(all: readonly ListedTable[], sent: Snapshot | undefined): Promise<void> {
+    const begun = new Set([...(sent?.tables ?? []), sent?.part?.table])
+    for (const { oid } of snapshotTablesOf(all, this.#context.settings, sent?.only)) {
+      if (!begun.has(oid)) this.#awaited.add(oid)
+    }
+    await this.gaps.beginSnapshots(sent)
   }
 
   /** Remembers whether the slot is a failover slot, for the task that has to replace it. */
@@ -117,12 +173,15 @@ export class TableHistory {
     this.gaps.stale.listed = new Map(all.map((table) => [table.oid, table]))
     this.#sentLsn = sentLsn
     const captured = all.filter((table) => captures(this.#context.settings, table))
+    const sent = new Set(snapshotTablesOf(all, this.#context.settings))
+    this.#unpublished = new Set(captured.flatMap((table) => (sent.has(table) ? [] : table.oid)))
     await this.check([...new Set([...captured.map(({ oid }) => oid), ...this.#tables.keys()])])
     this.#hasListed = true
-    await this.#clearEmpty(captured)
+    await this.clearEmpty(captured)
     for (const { oid, columns } of this.#tables.values()) {
       if (columns.some(({ droppedLsn }) => (droppedLsn ?? Infinity) > sentLsn)) continue
       this.#tables.delete(oid)
+      this.#altered.delete(oid)
       this.#store({ table: oid }, null)
     }
   }
@@ -199,6 +258,7 @@ export class TableHistory {
 
   /** Notes that the next batch has the last row of that snapshot. */
   endSnapshot(oid: number): void {
+    this.#awaited.delete(oid)
     this.gaps.endSnapshot(oid)
     this.#update(oid, (table) => {
       const doubts = table.doubts.filter((doubt) => !table.resending.includes(doubt))
@@ -280,7 +340,7 @@ export class TableHistory {
   }
 
   /** Ends the doubts about the columns of empty tables, where ALTER TABLE has changed no row. */
-  async #clearEmpty(captured: readonly TableName[]): Promise<void> {
+  async clearEmpty(captured: readonly TableName[]): Promise<void> {
     const { settings, topics } = this.#context
     for (const { oid } of captured) {
       const table = this.#tables.get(oid)
@@ -309,6 +369,9 @@ export class TableHistory {
     const { oid } = table
     if (!isDeepStrictEqual(table, this.#tables.get(oid))) this.#store({ table: oid }, table)
     this.#tables.set(oid, table)
+    const isInDoubt = table.doubts.some((doubt) => typeof doubt === 'number')
+    if (isInDoubt || table.columns.some(({ isUnsent }) => isUnsent)) this.#altered.add(oid)
+    else this.#altered.delete(oid)
     this.#progress.warnOf(oid, warningsOfHistory(this.gaps.stale, table, this.#sentLsn))
   }
 

@@ -1,0 +1,117 @@
+/** By default the source fails at a gap, and sends nothing until a user has chosen. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import {
+  tableNameOf,
+  withoutHarm,
+  withSnapshot,
+} from '../../src/services/connect/postgres/source/stored-changes.ts'
+import type { Checks, Pipeline } from './harness.ts'
+import { resume, stoppedAfter, told } from './history.ts'
+
+const FIVE = 'create table t (id int primary key, v int); insert into t values (1, 5)'
+const HUNDREDTH = 'alter table t alter v type numeric using v / 100.0'
+
+/** Awaits the failure of a task. Returns what its error offers: kinds, and tables for a snapshot. */
+export async function refusalOf(running: Promise<unknown>, words: RegExp) {
+  const error = await running.then(
+    () => undefined,
+    (failure: unknown) => failure,
+  )
+  ok(error instanceof Error && error.name === 'ConnectError', `no refusal, but ${error}`)
+  // The error may have the texts of several notices.
+  match(error.message, new RegExp(words.source.replace(/^\^/, '')))
+  const kinds = /set ottla.tolerated.gaps=([\w,-]+)/.exec(error.message)?.[1]
+  ok(kinds, error.message)
+  return { kinds, tables: /snapshot --wait \S+ (.*)$/.exec(error.message)?.[1]?.split(' ') }
+}
+
+/** Does what `ottla connector snapshot` does, which knows only the stored tables. */
+async function snapshot(pipeline: Pipeline, names: readonly string[] = []): Promise<void> {
+  const entries = [...pipeline.history.values()]
+  const tables = entries.filter((entry) => names.includes(`${tableNameOf(entry)}`))
+  ok(tables.length > 0, `no stored table is one of ${names}`)
+  const { partition, offset } = pipeline.offset!
+  pipeline.offset = { partition, offset: withSnapshot(offset, tables)! }
+  await resume(pipeline)
+}
+
+export const refusalChecks: Checks = {
+  async 'a rewritten column fails each task, until a snapshot has its values'(pipeline) {
+    await stoppedAfter(pipeline, FIVE, { 'decimal.handling.mode': 'double' })
+    await resume(pipeline)
+    await pipeline.sql(`${HUNDREDTH}; insert into t values (2, 2)`)
+    await refusalOf(pipeline.catchUp(), /values in public.t.v/)
+    const { kinds, tables } = await refusalOf(resume(pipeline), /values in public.t.v/)
+    deepEqual([kinds, pipeline.summary()], ['wrong-values', ['r 1']])
+    await snapshot(pipeline, tables)
+    const values = pipeline.events.map(({ op, after }) => `${op} ${after?.['v']}`)
+    deepEqual([values, told(pipeline)], [['r 5', 'c 2', 'r 0.05', 'r 2'], ''])
+    await pipeline.sql(HUNDREDTH)
+    await refusalOf(resume(pipeline), /values in public.t.v/)
+  },
+
+  async 'a gap that is stored or accepted stops no task, and another kind does'(pipeline) {
+    await stoppedAfter(pipeline, `${FIVE}; create unique index other on t (v)`)
+    await pipeline.sql(`alter table t rename v to w; alter table t alter w set not null;
+      alter table t replica identity using index other; insert into t values (2, 2)`)
+    const some = { 'ottla.tolerated.gaps': 'wrong-values' }
+    const { kinds } = await refusalOf(resume(pipeline, some), /replica identity lacks/)
+    equal(kinds, 'wrong-values,unusable-key')
+    await resume(pipeline, { 'ottla.tolerated.gaps': kinds })
+    await resume(pipeline)
+    match(told(pipeline), /values in public.t.w/)
+    await pipeline.stop()
+    for (const entry of withoutHarm([...pipeline.history.values()]))
+      pipeline.history.set(JSON.stringify(entry.id), entry)
+    await resume(pipeline)
+    deepEqual(pipeline.summary(), ['r 1', 'c 2'])
+  },
+
+  async 'an added default fails the task, unless an event has brought it'(pipeline) {
+    await stoppedAfter(pipeline, FIVE)
+    await pipeline.sql('alter table t add a int default 7; insert into t values (2)')
+    await resume(pipeline)
+    await pipeline.sql('alter table t add b int default 8')
+    const { tables } = await refusalOf(
+      resume(pipeline).then(() => pipeline.catchUp()),
+      /No event has had public.t.b/,
+    )
+    await snapshot(pipeline, tables)
+    equal(pipeline.events.at(-1)?.after?.['b'], 8)
+  },
+
+  async 'the error for a table that is captured late names a snapshot that works'(pipeline) {
+    await stoppedAfter(pipeline, `create publication ${pipeline.name} for table marks`)
+    await pipeline.sql(FIVE)
+    await pipeline.sql(`alter publication ${pipeline.name} add table t`)
+    const { tables } = await refusalOf(resume(pipeline), /^No snapshot has sent/)
+    await snapshot(pipeline, tables)
+    deepEqual([pipeline.summary(), told(pipeline)], [['r 1'], ''])
+  },
+
+  async 'no task fails for an altered outbox, or for a table that is not published'(pipeline) {
+    const tables = `${FIVE}; create table outbox as table t; alter table outbox add primary key (id);
+      create publication ${pipeline.name} for table marks, outbox`
+    await stoppedAfter(pipeline, tables)
+    await pipeline.sql(`${HUNDREDTH}; ${HUNDREDTH.replace(' t ', ' outbox ')}`)
+    await resume(pipeline)
+  },
+
+  async 'an update without its large value fails the task if the topic is compacted'(pipeline) {
+    const large = `alter table t add long text; alter table t alter long set storage external;
+      update t set long = repeat('x', 9000)`
+    await stoppedAfter(pipeline, `${FIVE}; ${large}`)
+    await pipeline.sql('update t set v = 6')
+    await pipeline.start()
+    pipeline.task?.noteTopics?.(new Map([[`${pipeline.name}.public.t`, true]]))
+    const { tables } = await refusalOf(pipeline.catchUp(), /left out large values .* IDENTITY FULL/)
+    deepEqual([tables, pipeline.summary()], [['public.t'], ['r 1']])
+  },
+
+  async 'a key outside the replica identity fails a new source before it has a slot'(pipeline) {
+    await pipeline.sql(FIVE)
+    await refusalOf(pipeline.start({ 'message.key.columns': 'public.t:v' }), /identity lacks/)
+    const slots = 'select from pg_replication_slots where database = current_database()'
+    deepEqual(await pipeline.sql(slots), [])
+  },
+}
