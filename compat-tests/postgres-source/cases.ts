@@ -31,11 +31,13 @@ export const DEBEZIUM_DEFAULTS: Config = {
 const tables = (...names: string[]) => ({
   'table.include.list': [...names, 'the_end'].map((name) => `public\\.${name}`).join(),
 })
+/** Debezium takes an array of a domain for an unknown type, and we send it as one of its base. */
+const OF_DOMAIN = 'public.unknown.costs'
 const TIMES = ['times', 'far', 'arrays', 'defaults', 'required']
 
 /** Each is one connector of Debezium and one of ours, on the tables of tables.sql. */
 export const CASES: Readonly<Record<string, Config>> = {
-  defaults: {},
+  defaults: { 'column.exclude.list': OF_DOMAIN },
   strings: {
     ...tables('numbers', 'special', 'texts', 'unknown', 'toasted', ...TIMES),
     'decimal.handling.mode': 'string',
@@ -45,7 +47,7 @@ export const CASES: Readonly<Record<string, Config>> = {
     'hstore.handling.mode': 'map',
     'include.unknown.datatypes': 'true',
     // Debezium leaves out an array of intervals even so, and we send it.
-    'column.exclude.list': 'public.unknown.spans',
+    'column.exclude.list': `public.unknown.spans,${OF_DOMAIN}`,
     'unavailable.value.placeholder': 'unchanged',
   },
   doubles: {
@@ -83,7 +85,7 @@ export const CASES: Readonly<Record<string, Config>> = {
   options: {
     'table.exclude.list':
       'public.(numbers|special|texts|arrays|shapes|far|toasted|defaults|required)',
-    'column.exclude.list': 'public.orders.secret',
+    'column.exclude.list': `public.orders.secret,${OF_DOMAIN}`,
     'message.key.columns': 'public.keyless:b,a;public.whole:note',
     'skipped.operations': 'none',
     'tombstones.on.delete': 'false',

@@ -83,6 +83,9 @@ try {
   await untilEnd(1)
   const streaming = `select from pg_stat_replication where state = 'streaming'`
   await until('all stream', async () => (await server.query(streaming)).length === all.length)
+  // Debezium's publications leave generated columns out.
+  for (const { name } of connectors('ours'))
+    await server.query(`alter publication ${name} set (publish_generated_columns = none)`)
   const changes = sqlOf('changes.sql').split('\n\n')
   // Debezium may otherwise read the catalog before it shows what a transaction has altered.
   process.kill(debezium.pid, 'SIGSTOP')

@@ -1,7 +1,11 @@
 /** What the source says of values that Debezium's envelope does not have as they are. */
 import { deepEqual, doesNotMatch, match } from 'node:assert/strict'
 import type { Checks, Pipeline } from './harness.ts'
+import { resume } from './history.ts'
 import { fails, warning } from './mistakes.ts'
+import { refusalOf } from './refusals.ts'
+
+const TWICE = 'create table t (id int primary key, twice int generated always as (2 * id)'
 
 /** Takes the events that have come after `changes`, and returns their headers. */
 async function headersAfter(pipeline: Pipeline, changes = ''): Promise<unknown[]> {
@@ -162,17 +166,48 @@ export const valueChecks: Checks = {
     ])
   },
 
-  async 'the header and the status name a generated column that changes lack'(pipeline) {
-    await pipeline.sql(`create table t (id int primary key, twice int generated always as (2 * id) stored);
-      insert into t values (1)`)
+  async 'a publication that the source creates sends stored generated columns'(pipeline) {
+    await pipeline.sql(`${TWICE} stored); insert into t values (1)`)
     await pipeline.start()
+    await pipeline.catchUp()
+    await pipeline.sql('insert into t values (2)')
+    await pipeline.catchUp()
+    const values = pipeline.events.map(({ after }) => after?.['twice'])
+    deepEqual([values, pipeline.notices], [[2, 4], []])
+  },
+
+  async 'a generated column that changes lack fails the task, until a user has chosen'(pipeline) {
+    await pipeline.sql(`${TWICE} stored); insert into t values (1);
+      create publication ${pipeline.name} for table marks, t where (id > 0)`)
+    const lack = /lack the generated columns public.t.twice/
+    const { kinds } = await refusalOf(pipeline.start(), lack)
+    await pipeline.sql(`alter publication ${pipeline.name} set table marks, t`)
+    await pipeline.start({ 'ottla.tolerated.gaps': kinds })
     deepEqual(await headersAfter(pipeline), [{ snapshotOnly: ['twice'] }])
-    await warning(pipeline, /lack the generated columns public.t.twice/)
+    await warning(pipeline, lack)
+    await refusalOf(resume(pipeline), lack)
     await pipeline.sql(
       `alter publication ${pipeline.name} set (publish_generated_columns = stored)`,
     )
     pipeline.offset = undefined
     await pipeline.restart()
     deepEqual(await headersAfter(pipeline), [undefined])
+  },
+
+  async 'a virtual column fails the task unless it is excluded'(pipeline) {
+    await pipeline.sql(`${TWICE} virtual)`)
+    await refusalOf(pipeline.start(), /public.t.twice, .* column.exclude.list/)
+    await resume(pipeline, { 'column.exclude.list': 'public.t.twice' })
+  },
+
+  async 'an array of a domain arrives as an array of its base type'(pipeline) {
+    await pipeline.sql(`create domain price as numeric(8, 2); create domain cost as price;
+      create table t (id int primary key, plain numeric(8, 2)[], named cost[]);
+      insert into t values (1, '{1.5,null}', '{1.5,null}')`)
+    await resume(pipeline)
+    await pipeline.sql('insert into t select 2, plain, named from t')
+    await pipeline.catchUp()
+    deepEqual(pipeline.summary(), ['r 1', 'c 2'])
+    for (const { after } of pipeline.events) deepEqual(after?.['named'], after?.['plain'])
   },
 }

@@ -144,7 +144,11 @@ async function planStart(
   // Without a snapshot, the changes that a slot has kept are sent, and need the publication.
   const isNew = stored === undefined && (willRead || slotLsn === undefined)
   await setReplicaIdentities(connection, settings)
-  const tables = await preparePublication(connection, settings, { isNew, willRead })
+  const tables = await preparePublication(connection, settings, {
+    isNew,
+    willRead,
+    version: state.version,
+  })
   if (willRead) checkReadable(snapshotTablesOf(tables, settings, stored?.snapshot?.only), settings)
   let skipsChanges =
     !settings.dropsSlot && (gap !== undefined || slotLsn === undefined || (isAskedFor && !reached))

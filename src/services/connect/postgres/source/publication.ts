@@ -16,8 +16,6 @@ import {
   withPartitions,
 } from './tables.ts'
 
-const VIA_ROOT = ' WITH (publish_via_partition_root = true)'
-
 export async function findPublication(connection: Connection, settings: Settings) {
   const query = 'select * from pg_publication where pubname = $1'
   return (await jsonRows<Publication>(connection, query, [settings.publication]))[0]
@@ -42,7 +40,7 @@ export function missingPublication({ publication }: Settings): ConnectError {
 export async function preparePublication(
   connection: Connection,
   settings: Settings,
-  { isNew, willRead }: { isNew: boolean; willRead: boolean },
+  { isNew, willRead, version }: { isNew: boolean; willRead: boolean; version: number },
 ): Promise<ListedTable[]> {
   const { publicationMode: mode } = settings
   const name = pg.escapeIdentifier(settings.publication)
@@ -71,7 +69,7 @@ export async function preparePublication(
       )
     }
     const create = (scope: string) =>
-      `CREATE PUBLICATION ${name}${scope}${settings.isViaRoot ? VIA_ROOT : ''}`
+      `CREATE PUBLICATION ${name}${scope}${optionsOf(settings, version)}`
     if (mode === 'all_tables') {
       await publish(
         create(' FOR ALL TABLES'),
@@ -90,6 +88,15 @@ export async function preparePublication(
   }
   if (mode !== 'no_tables') checkIncluded(all, settings)
   return all
+}
+
+/** Returns the WITH clause of a new publication, if it needs one. */
+function optionsOf({ isViaRoot }: Settings, version: number): string {
+  const options = [
+    ...(isViaRoot ? ['publish_via_partition_root = true'] : []),
+    ...(version >= 180_000 ? ['publish_generated_columns = stored'] : []),
+  ]
+  return options.length === 0 ? '' : ` WITH (${options.join(', ')})`
 }
 
 /** Throws if a table without a replica identity gets updates, which publishing it would break. */

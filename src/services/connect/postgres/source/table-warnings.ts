@@ -1,3 +1,4 @@
+import pg from 'pg'
 import type { NoticeKind } from '../../../notices/kinds.ts'
 import { type Notice, noticeOf, type Parts } from '../../../notices/notice.ts'
 import { nameOf } from './catalog.ts'
@@ -42,10 +43,6 @@ export function warningsOf(
   const misnamed = captured.filter((table) => !unpublished.has(table) && !followed.has(table.root))
   const leftOut = Object.entries({ c, u, d }).filter(([, isPublished]) => !isPublished)
   const isMeant = leftOut.every(([operation]) => settings.skipped.has(operation))
-  const generated = captured
-    .filter((table) => table.published !== null && !table.isNarrowed)
-    .flatMap((table) => table.unpublishedColumns.map((name) => `${nameOf(table)}.${name}`))
-    .filter((name) => settings.columns.has(name))
   return [
     ...about('refused-writes', refusing.map(nameOf), (names) => ({
       text:
@@ -72,16 +69,27 @@ export function warningsOf(
         until: `the publication has them${isMeant ? '' : ', or skipped.operations names them'}`,
       }),
     ),
-    ...about('missing-column', generated, (names) => ({
-      text:
-        `Changes lack the generated columns ${names}, so no copy can keep them. ` +
-        'Put them into column.exclude.list, or in PostgreSQL 18 give the publication ' +
-        'publish_generated_columns = stored.',
-      choices: ['An excluded column is missing from later snapshots too.', REPUBLISH],
-      until: 'the columns are excluded or published',
-    })),
+    ...noticesOfGenerated(captured, settings),
     ...noticesOfUnmatched(captured.map(nameOf), settings),
   ]
+}
+
+/** Returns the notice about generated columns that changes lack, unless a list leaves them out. */
+export function noticesOfGenerated(captured: readonly ListedTable[], settings: Settings): Notice[] {
+  const generated = captured
+    .filter(
+      ({ published, isNarrowed }) => published !== null && (!isNarrowed || published.rowfilter),
+    )
+    .flatMap((table) => table.unpublishedColumns.map((name) => `${nameOf(table)}.${name}`))
+    .filter((name) => settings.columns.has(name))
+  return about('missing-column', generated, (names) => ({
+    text:
+      `Changes lack the generated columns ${names}, so no copy can keep them. Put them into ` +
+      'column.exclude.list. From PostgreSQL 18, stored ones are sent after ALTER PUBLICATION ' +
+      `${pg.escapeIdentifier(settings.publication)} SET (publish_generated_columns = stored).`,
+    choices: ['An excluded column is missing from later snapshots too.', REPUBLISH],
+    until: 'the columns are excluded or published',
+  }))
 }
 
 /** A table outside the publication is left out on purpose, unless the config asks for it. */

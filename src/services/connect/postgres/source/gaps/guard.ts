@@ -5,6 +5,8 @@ import { nameOf, type TableName } from '../catalog.ts'
 import { isKnownTable, type KnownColumn, type KnownTable } from '../history/known-table.ts'
 import { warningsOfAlterations } from '../history/warnings.ts'
 import type { StaleRows } from '../stale/stale-rows.ts'
+import { noticesOfGenerated } from '../table-warnings.ts'
+import type { ListedTable } from '../tables.ts'
 import { type Feed, isFeed, kindOf, MEANT } from './feed.ts'
 import type { NewGap } from './refusal.ts'
 import { isShown, warningsOfGaps } from './warnings.ts'
@@ -58,7 +60,7 @@ export class GapGuard {
       .filter((gap) => !wasShown(gap) && !isAccepted(gap))
     if (gaps.length === 0) return []
     const notices = warningsOfGaps(this.#stale, [{ ...feed, gaps }], lsn, isCompacted)
-    return this.refused(notices.map((notice) => ({ table: feed, notice })))
+    return this.#refused(notices.map((notice) => ({ table: feed, notice })))
   }
 
   ofTable(table: KnownTable, lsn: number): NewGap[] {
@@ -72,11 +74,21 @@ export class GapGuard {
     }
     const columns = table.columns.map((one) => (wasShown(one) ? { ...one, isUnsent: false } : one))
     const notices = warningsOfAlterations(this.#stale, { ...table, doubts, columns }, lsn)
-    return this.refused(notices.map((notice) => ({ table, notice })))
+    return this.#refused(notices.map((notice) => ({ table, notice })))
+  }
+
+  ofGenerated(captured: readonly ListedTable[]): NewGap[] {
+    const { settings } = this.#stale
+    if (settings.snapshotMode === 'initial_only') return []
+    return this.#refused(
+      captured.flatMap((table) =>
+        noticesOfGenerated([table], settings).map((notice) => ({ table, notice })),
+      ),
+    )
   }
 
   /** Returns those of the gaps that the config does not tolerate. */
-  refused(gaps: readonly NewGap[]): NewGap[] {
+  #refused(gaps: readonly NewGap[]): NewGap[] {
     const { toleratedGaps } = this.#stale.settings
     return gaps.filter(({ notice }) => isHarm(notice) && !isTolerated(toleratedGaps, notice.kind))
   }

@@ -66,6 +66,8 @@ export class TableHistory {
   /** The tables that this task's snapshot has yet to send, and those that nothing sends. */
   readonly #awaited = new Set<number>()
   #unpublished: ReadonlySet<number> = new Set()
+  /** The gaps of generated columns. Nothing stores them, so they fail each task. */
+  #ofGenerated: readonly NewGap[] = []
   /** True once the tables have been listed. A table that is unknown then has appeared since. */
   #hasListed: boolean
   #sentLsn = 0
@@ -129,7 +131,7 @@ export class TableHistory {
       // The events of an outbox stay right, whatever becomes of its rows.
       return topics.holdsTable(topicOf(settings, table)) ? this.#guard.ofTable(table, lsn) : []
     })
-    return [...ofTables, ...this.gaps.refusedBy(this.#guard, lsn)]
+    return [...this.#ofGenerated, ...ofTables, ...this.gaps.refusedBy(this.#guard, lsn)]
   }
 
   /**
@@ -175,6 +177,7 @@ export class TableHistory {
     const captured = all.filter((table) => captures(this.#context.settings, table))
     const sent = new Set(snapshotTablesOf(all, this.#context.settings))
     this.#unpublished = new Set(captured.flatMap((table) => (sent.has(table) ? [] : table.oid)))
+    this.#ofGenerated = this.#guard.ofGenerated(captured)
     await this.check([...new Set([...captured.map(({ oid }) => oid), ...this.#tables.keys()])])
     this.#hasListed = true
     await this.clearEmpty(captured)

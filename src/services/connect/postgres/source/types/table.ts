@@ -87,10 +87,10 @@ export function columnTypeOf(
 ): ColumnType | undefined {
   const { type, modifier } = rootOf(declared, declaredModifier)
   const unknown = settings.hasUnknownTypes ? binary(settings, Buffer.from) : undefined
-  const { item } = type
-  if (item === undefined) return knownTypeOf(type, modifier, settings) ?? unknown
+  if (type.item === undefined) return knownTypeOf(type, modifier, settings) ?? unknown
+  const { type: item, modifier: itemModifier } = rootOf(type.item, modifier)
   if (unknown === undefined && item.isBuiltIn && NO_ARRAYS.has(item.name)) return undefined
-  const known = knownTypeOf(item, modifier, settings)
+  const known = knownTypeOf(item, itemModifier, settings)
   if (known !== undefined) return arrayOf(known, item.labels === undefined, item.delimiter)
   return unknown && arrayOf(unknown, false, item.delimiter)
 }
