@@ -159,7 +159,11 @@ async function loseDelete(scene: Scene): Promise<Mending> {
 async function leaveOutOfFiles(scene: Scene): Promise<Mending> {
   await scene.createTable(LARGE_VALUES)
   await scene.startSource(NOT_COMPACTED)
-  await scene.startLake(scene.sink, { topics: scene.topic, 'rotate.schedule.interval.ms': '500' })
+  await scene.startLake(scene.sink, {
+    topics: scene.topic,
+    'rotate.schedule.interval.ms': '500',
+    'ottla.tolerated.gaps': 'wrong-values',
+  })
   await becomes(async () => (await scene.valuesIn(scene.topic)).length, 2)
   await scene.sql('update t set n = 0')
   return {

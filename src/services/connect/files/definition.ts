@@ -11,6 +11,7 @@ import type {
 } from '../plugins/definition.ts'
 import { choice, flag, textKey as key } from '../plugins/key.ts'
 import { simpleName } from '../plugins/names.ts'
+import { TOLERATED_GAPS_KEY } from '../plugins/tolerated-gaps.ts'
 import { listIn, locationOfUrl } from '../plugins/values.ts'
 import { PARTITIONERS, parsePathFormat } from './partitioner.ts'
 import { isInsideFolder } from './paths.ts'
@@ -102,6 +103,7 @@ export const s3Sink: ConnectorDefinition = {
       ['fail', 'rescue', 'allow'],
       'For a value that its column cannot hold.',
     ),
+    TOLERATED_GAPS_KEY,
     key('s3.compression.type', 'none', 'The compression of JSON Lines and raw files.', {
       values: ['none', 'gzip'],
     }),

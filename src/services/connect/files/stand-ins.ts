@@ -15,21 +15,23 @@ import type { Warn } from './shared-state.ts'
 type Rows = ReadonlyMap<string, ReadonlySet<string>>
 
 const FLAT = ''
+const NONE: ReadonlySet<string> = new Set()
 
 /** Replaces the stand-ins with null, and warns of each whose schema does not allow null. */
 export function withoutStandIns(
   record: SinkRecord,
   warn: Warn,
-  onUnchanged: (record: SinkRecord) => void,
+  checkUnchanged: (record: SinkRecord, marked: ReadonlySet<string>) => void,
 ): SinkRecord {
   const { topic, headers, value: data } = record
   const bytes = headers.findLast(({ key }) => key === COLUMNS_HEADER)?.data.value
   const header = Buffer.isBuffer(bytes) ? parsedJson(bytes.toString()) : undefined
+  const unchanged = isObject(header) ? new Set(namesIn(header['unchanged'])) : NONE
+  checkUnchanged(record, unchanged)
   if (!isObject(header)) return record
   const named = (...lists: string[]) => new Set(lists.flatMap((list) => namesIn(header[list])))
-  for (const name of named('unchanged')) {
+  for (const name of unchanged) {
     warn(topic, name, 'lacks its value after updates that leave it: set REPLICA IDENTITY FULL')
-    onUnchanged(record)
   }
   const [after, before] = [named('null', 'unconverted'), named('beforeNull', 'beforeAbsent')]
   if (after.size + before.size === 0) return record

@@ -18,6 +18,7 @@ import { DAY_MS, localTime } from '../data/local-time.ts'
 import type { SinkRecord } from '../data/record.ts'
 import { ConnectError, DataError, RetriableError } from '../errors.ts'
 import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../plugins/task.ts'
+import { TOLERATED_GAPS } from '../plugins/tolerated-gaps.ts'
 import { listIn } from '../plugins/values.ts'
 import { AddedColumns } from './added-columns.ts'
 import { contentStarter } from './formats.ts'
@@ -97,7 +98,7 @@ class FileSink implements SinkTask {
     this.#maxWaitingBytes = maxWaitingBytes
     this.#shared = new SharedState(context)
     this.#added = new AddedColumns(this.#shared)
-    this.#unchanged = new UnchangedValues(this.#shared)
+    this.#unchanged = new UnchangedValues(this.#shared, context.config[TOLERATED_GAPS])
     this.#rules = rulesOf(context, this.#shared, (ended) => {
       this.#ended.push(ended)
       for (const { sizeBytes, planBytes } of ended.files) {
@@ -171,7 +172,7 @@ class FileSink implements SinkTask {
     try {
       this.#added.follow(record)
       this.#unchanged.follow(record)
-      files.add(withoutStandIns(record, this.#shared.warn, this.#unchanged.add))
+      files.add(withoutStandIns(record, this.#shared.warn, this.#unchanged.check))
     } catch (error) {
       if (error instanceof DataError) return error
       throw error

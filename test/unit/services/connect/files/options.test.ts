@@ -169,6 +169,25 @@ it('what the Postgres source marks as invented is null, or the status names it',
   expect(connector.status.warnings.join()).toMatch(/"c" .* REPLICA IDENTITY.*"b" .* a zero/)
 })
 
+it('the placeholder of a large value fails the task, until the config tolerates it', async () => {
+  const placeholder = '__debezium_unavailable_value'
+  const headers = [{ key: '__ottla.columns', data: bytes('{"unchanged":["c"]}') }]
+  const marked = { ...recordAt(1, '{"op":"u","source":null,"after":{"c":[95]}}'), headers }
+  const unmarked = [
+    recordAt(1, `{"c":"${placeholder}"}`),
+    recordAt(1, { schema: struct({ c: optional('string') }), value: [placeholder] }),
+  ]
+  const first = recordAt(0, '{"c":"x"}')
+  for (const record of [marked, ...unmarked]) {
+    await expect(write([first, record], {})).rejects.toThrow(
+      /offset 1 of orders-0 .* field "c".* set ottla.tolerated.gaps=wrong-values/,
+    )
+  }
+  const files = await write([first, unmarked[0]!], { 'ottla.tolerated.gaps': 'wrong-values' })
+  expect(Object.values(files)).toEqual([`{"c":"x"}\n{"c":"${placeholder}"}\n`])
+  expect([refused, connector.status.harms.length]).toEqual([[], 1])
+})
+
 it('a missing large value is a harm until a new snapshot, and a delete is none', async () => {
   const source = { db: 'shop', schema: 'public', table: 'Orders' }
   const event = JSON.stringify({ op: 'u', source, after: {} })
