@@ -73,7 +73,7 @@ async function harmAndMend(scene: Scene, [work, kind, , cause]: Harm): Promise<v
 
 async function twoKinds(scene: Scene): Promise<void> {
   const watch = new Watch(scene, 'sink')
-  await scene.startCopy({ sink: { 'delete.enabled': undefined } })
+  await scene.startCopy({ sink: { 'delete.enabled': undefined, 'ottla.tolerated.gaps': 'all' } })
   await scene.sql('delete from t where id = 1')
   await watch.fires('stale-rows')
   await scene.sql(LONG_DEFAULT)

@@ -46,7 +46,7 @@ export const SINK_HARMS: readonly Harm[] = [
     'sink',
     'wrong-values',
     'a default is too long for the header',
-    afterSql(LONG_DEFAULT, {}, 'table t', RESEND),
+    afterSql(LONG_DEFAULT, { sink: { 'ottla.tolerated.gaps': 'wrong-values' } }, 'table t', RESEND),
   ],
   [
     'sink',

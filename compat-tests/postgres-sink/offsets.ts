@@ -121,23 +121,26 @@ export const offsetChecks: Checks = {
     equal((await scene.sink()).next(), 1)
   },
 
-  async 'a notice says that the database has lost all offsets that the sink has stored'(scene) {
+  async 'the task fails if the database has lost all offsets that the sink has stored'(scene) {
     await scene.run('create table t (n int)')
     const state = new Map()
-    const startAt = (offset: number, version: string) =>
-      scene.sink({}, { state, offsets: [[offset, version]] })
+    const startAt = (offset: number, version: string, config = {}) =>
+      scene.sink(config, { state, offsets: [[offset, version]] })
+    const tolerant = { 'ottla.tolerated.gaps': 'missing-rows' }
     const first = await startAt(5, 'first')
     await first.put(row(1), row(2))
     deepEqual([first.harms, (await startAt(7, 'first')).harms], [[], []])
     await scene.run('truncate t; drop table ottla_connect_offsets')
-    deepEqual((await startAt(7, 'first')).harms, ['missing-rows the topic t'])
+    for (let start = 0; start < 2; start++)
+      await rejects(startAt(7, 'first'), /lacks the offsets .*gaps=missing-rows/)
+    deepEqual((await startAt(7, 'first', tolerant)).harms, ['missing-rows the topic t'])
     // A user moves the offset, which removes the state. The failover then loses that start.
     state.clear()
     const moved = await startAt(9, 'second')
     await moved.put(row(3))
     deepEqual(moved.harms, [])
     await scene.run(`update ottla_connect_offsets set offsets_version = 'first', next_offset = 7`)
-    deepEqual((await startAt(10, 'second')).harms, ['missing-rows the topic t'])
+    deepEqual((await startAt(10, 'second', tolerant)).harms, ['missing-rows the topic t'])
   },
 
   async 'a wrong password and missing rights say what to do'(scene) {

@@ -1,5 +1,5 @@
 /** Events of Debezium itself, and rows that transforms have changed. */
-import { deepEqual, match } from 'node:assert/strict'
+import { deepEqual, match, rejects } from 'node:assert/strict'
 import { DATE } from '../../src/services/connect/data/logical-types.ts'
 import { noticesIn } from '../../src/services/notices/notice.ts'
 import { type Checks, EVOLVE, field, type Given, type Sink, struct, UPSERT } from './harness.ts'
@@ -10,6 +10,8 @@ const STOCK = field('stock', 'int32', { default: 7 })
 const FLAGS = field('flags', 'array', { items: { type: 'boolean' } })
 const DELETED = field('__deleted', 'string')
 const CONFIG = { ...UPSERT, ...EVOLVE }
+
+const TOLERANT = { ...CONFIG, 'ottla.tolerated.gaps': 'wrong-values' }
 
 type Row = { readonly id: number } & Record<string, unknown>
 
@@ -97,10 +99,14 @@ export const standInChecks: Checks = {
   },
 
   async 'an added column is a harm only if the source does not watch it'(scene) {
-    const sink = await scene.sink(CONFIG)
     const fields = [ID, field('empty', 'string'), field('long', 'string')]
     const header = { initial: { empty: null, long: null }, initialOmitted: ['long'] }
-    await sink.put(flat([ID], { id: 1 }, {}), flat(fields, { id: 2 }, header))
+    const refusing = await scene.sink(CONFIG)
+    await refusing.put(flat([ID], { id: 1 }, {}))
+    await rejects(refusing.put(flat(fields, { id: 2 }, header)), /"long".*gaps=wrong-values/)
+    deepEqual(await scene.rows('table t'), ['1'])
+    const sink = await scene.sink(TOLERANT)
+    await sink.put(flat(fields, { id: 2 }, header))
     await sink.put(event('c', [...fields, field('plain', 'string')], { id: 3 }))
     deepEqual(sink.harms, ['wrong-values t.long, t.plain'])
   },
@@ -115,7 +121,7 @@ export const standInChecks: Checks = {
   },
 
   async 'older rows get the initial day of a flat row, unless it may have another unit'(scene) {
-    const sink = await scene.sink(CONFIG)
+    const sink = await scene.sink(TOLERANT)
     const day = (name: string) => field(name, 'int32', { name: DATE, default: 1 })
     await sink.put(
       flat([ID], { id: 1 }, {}),

@@ -14,10 +14,16 @@ const event = (topic: string, op: string, id: number) => {
 }
 
 export const tombstoneChecks: Checks = {
-  async 'a truncate is a harm only in a topic with several partitions'(scene) {
+  async 'a truncate fails the task only in a topic with several partitions'(scene) {
     await scene.run('create table t (id int primary key)')
+    const config = { ...UPSERT, 'truncate.enabled': 'true' }
+    await scene.run('insert into t values (1)')
+    const refusing = await scene.sink(config, { partitions: 2 })
+    await rejects(refusing.put(event('t', 't', 1)), /several partitions.*gaps=missing-rows/)
+    deepStrictEqual(await scene.rows('table t'), ['1'])
     for (const partitions of [1, 2]) {
-      const sink = await scene.sink({ ...UPSERT, 'truncate.enabled': 'true' }, { partitions })
+      const tolerated = partitions > 1 && { 'ottla.tolerated.gaps': 'missing-rows' }
+      const sink = await scene.sink({ ...config, ...tolerated }, { partitions })
       await sink.put(event('t', 't', 1))
       deepStrictEqual(sink.harms, partitions === 1 ? [] : ['missing-rows t'])
     }

@@ -2,6 +2,7 @@
 
 import type { ConfigKey, ConnectorDefinition } from '../../plugins/definition.ts'
 import { choice, flag, key, optional } from '../../plugins/key.ts'
+import { TOLERATED_GAPS_KEY } from '../../plugins/tolerated-gaps.ts'
 import { INSERT_MODES, KEY_MODES, SAME_TYPES } from './options.ts'
 import { check, locations, warnings } from './rules.ts'
 
@@ -29,6 +30,7 @@ const OF_BOTH: readonly ConfigKey[] = [
     `Whether delete events and tombstones delete rows. ${SKIPS}`,
   ),
   optional('truncate.enabled', 'BOOLEAN', `Whether truncate events empty tables. ${SKIPS}`),
+  TOLERATED_GAPS_KEY,
   key('batch.size', 'INT', '5000', 'The most rows in one statement.', { min: 1 }),
   {
     name: 'unavailable.value.placeholder',

@@ -76,11 +76,13 @@ export class Offsets {
 
   /**
    * Fences earlier workers, and resolves to where each partition goes on. `unknown` has those that
-   * the table had no offset for, which go on at the committed one.
+   * the table had no offset for, which go on at the committed one. If `checkUnknown` throws for
+   * one of them, nothing is claimed.
    */
   async claim(
     partitions: readonly OpenedPartition[],
     committed: readonly Position[],
+    checkUnknown: (position: Position) => void,
   ): Promise<{ positions: Position[]; unknown: Position[] }> {
     await this.#endPredecessor()
     await this.#requireTable()
@@ -90,6 +92,11 @@ export class Offsets {
       await this.#takeLock()
       for (const row of await this.#connection.query<StoredRow>(VERSIONS, this.#owner))
         versions.set(keyOf(row), row.offsets_version)
+      for (const each of partitions) {
+        if (versions.get(partitionKey(each)) === each.offsetsVersion) continue
+        const { topic, partition } = each
+        checkUnknown({ topic, partition, offset: offsets.get(partitionKey(each)) ?? 0 })
+      }
       return this.#connection.query<StoredRow>(CLAIM, [
         ...this.#owner,
         partitions.map(({ topic }) => topic),

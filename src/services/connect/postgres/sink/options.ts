@@ -1,5 +1,6 @@
 /** The config of Debezium's or Confluent's JDBC sink class, in one form for both. */
 import type { Config } from '../../plugins/definition.ts'
+import { TOLERATED_GAPS } from '../../plugins/tolerated-gaps.ts'
 import { listIn } from '../../plugins/values.ts'
 import { type CheckExcluded, checkingExcluded } from './excluded-fields.ts'
 import { type NamePart, partsOf } from './names.ts'
@@ -43,6 +44,7 @@ export interface Options {
   readonly hasRealNulls: boolean
   /** The zone of the times that have none, or undefined for UTC. */
   readonly timeZone: TimeZone | undefined
+  readonly toleratedGaps: string | undefined
   readonly batchSize: number
   readonly placeholder: string
   readonly keyNames: KeyNames
@@ -116,6 +118,7 @@ export function optionsOf(config: Config): Options {
     hasSourceTypes: config[SAME_TYPES] === 'true',
     hasRealNulls: config['replace.null.with.default'] === 'false',
     timeZone: offsetMsAt && { offsetMsAt, shiftsConnectTypes: keyNames === CONFLUENT },
+    toleratedGaps: config[TOLERATED_GAPS],
     batchSize: Number(config['batch.size']),
     placeholder: config['unavailable.value.placeholder'] ?? '',
     keyNames,

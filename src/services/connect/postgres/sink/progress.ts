@@ -5,6 +5,7 @@ import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import type { Ready } from './draft.ts'
 import { shown } from './names.ts'
+import type { Change } from './target.ts'
 import { isChange } from './translator.ts'
 import { WARNINGS, type Warn, type Warning } from './warnings.ts'
 
@@ -38,11 +39,16 @@ export class Progress {
     for (const { outcome } of done) {
       if (outcome === 'delete') this.#skip('skippedDeletes', 1)
       else if (outcome === 'truncate') this.#skip('skippedTruncates', 1)
-      else if (isChange(outcome) && this.partitionedTopics.has(outcome.truncatedBy ?? ''))
+      else if (isChange(outcome) && this.isUnordered(outcome))
         this.warn(outcome.table, null, 'unorderedTruncate')
     }
     if (unmatched > 0) this.#skip('updatesWithoutRow', unmatched)
     this.#report()
+  }
+
+  /** Whether a change is a truncate that has no order with the other changes of its topic. */
+  isUnordered({ truncatedBy }: Change): boolean {
+    return truncatedBy !== undefined && this.partitionedTopics.has(truncatedBy)
   }
 
   readonly warn: Warn = ({ sql }, column, warning) =>

@@ -22,7 +22,7 @@ import {
 import type { Options } from './options.ts'
 import { TargetTable } from './target.ts'
 import { Placeholder } from './values/placeholder.ts'
-import type { Warn } from './warnings.ts'
+import { requireTolerated, type Warn } from './warnings.ts'
 
 /** Tables are read again after this time, as users may alter them, and at once after an error. */
 const MAX_AGE_MS = 5_000
@@ -111,6 +111,12 @@ export class TargetTables {
   async extend(topic: string, event: Event, target: TargetTable): Promise<TargetTable> {
     const { table } = target
     const columns = newColumnsOf([...event.key, ...this.#typedFields(topic, event)], event, target)
+    // Debezium's own events do not tell whether older rows have a value, and mostly they have none.
+    const lacking = event.notes && columns.find(({ doubt }) => doubt === 'added')
+    if (lacking) {
+      const fact = `Older rows of ${table.sql} would lack the value that the source has given them in the new column ${shown(lacking.field.name)}, until a new snapshot.`
+      requireTolerated(this.#options, 'added', fact)
+    }
     await addColumns(this.#connection, table, columns, this.#options)
     const fields = columns.map(({ field }) => field)
     const names = fields.map(({ name }) => name)

@@ -17,6 +17,7 @@ import { Offsets } from './offsets.ts'
 import { type Options, optionsOf } from './options.ts'
 import { Progress } from './progress.ts'
 import { openSession } from './session.ts'
+import { requireTolerated } from './warnings.ts'
 import { type Prepared, Writer, type Written } from './writer.ts'
 
 /** An idle sink looks at its offsets this often, as a failover may have lost its last rows. */
@@ -40,7 +41,7 @@ class PostgresSink implements SinkTask {
   readonly #offsets: Offsets
   readonly #writer: Writer
   readonly #progress: Progress
-  readonly #appends: boolean
+  readonly #options: Options
   readonly #partitionedTopics: Set<string>
   /** The write in progress. This promise never rejects. */
   #writing: Promise<void> = Promise.resolve()
@@ -52,7 +53,7 @@ class PostgresSink implements SinkTask {
   constructor(context: SinkContext, connection: Connection, options: Options, progress: Progress) {
     this.#partitionedTopics = progress.partitionedTopics
     this.#progress = progress
-    this.#appends = options.insertMode === 'insert'
+    this.#options = options
     this.readsTables = options.insertMode !== 'insert' && options.keyMode === 'record_key'
     this.#clock = context.clock
     this.#state = context.state
@@ -67,7 +68,11 @@ class PostgresSink implements SinkTask {
     for (const { topic, partition } of partitions) {
       if (partition > 0) this.#partitionedTopics.add(topic)
     }
-    const { positions, unknown } = await this.#offsets.claim(partitions, committed)
+    const { positions, unknown } = await this.#offsets.claim(
+      partitions,
+      committed,
+      this.#refuseLost,
+    )
     await this.#storeFirstOffsets(unknown)
     // The consumer group gets these offsets too, as it may be behind the table of offsets.
     this.#keep({ positions })
@@ -96,11 +101,23 @@ class PostgresSink implements SinkTask {
   }
 
   /** A database that has lost the offset of a partition has lost the rows since its first one too. */
+  #isLost({ topic, partition, offset }: Position): boolean {
+    const firstOffset = this.#state.read({ topic, partition })?.['firstOffset']
+    return typeof firstOffset === 'number' && firstOffset < offset
+  }
+
+  readonly #refuseLost = (position: Position): void => {
+    if (!this.#isLost(position)) return
+    const fact =
+      `The database lacks the offsets that the sink has stored there for ${position.topic}, as ` +
+      'after a failover to a standby that lagged, so it may lack rows too. To write them again, ' +
+      'stop the connector, reset its offsets and resume it.'
+    requireTolerated(this.#options, 'lostOffsets', fact)
+  }
+
   async #storeFirstOffsets(unknown: readonly Position[]): Promise<void> {
-    for (const { topic, partition, offset } of unknown) {
-      const firstOffset = this.#state.read({ topic, partition })?.['firstOffset']
-      if (typeof firstOffset === 'number' && firstOffset < offset)
-        this.#progress.warnOfTopic(topic, 'lostOffsets')
+    for (const position of unknown) {
+      if (this.#isLost(position)) this.#progress.warnOfTopic(position.topic, 'lostOffsets')
     }
     if (unknown.length === 0) return
     await this.#state.write(
@@ -109,7 +126,7 @@ class PostgresSink implements SinkTask {
   }
 
   #noteSnapshot({ headers, origin }: SinkRecord): void {
-    if (this.#appends && headers.some(({ key }) => key === SNAPSHOT_HEADER))
+    if (this.#options.insertMode === 'insert' && headers.some(({ key }) => key === SNAPSHOT_HEADER))
       this.#progress.warnOfTopic(origin.topic, 'repeatedRows')
   }
 

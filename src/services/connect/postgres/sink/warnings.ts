@@ -2,6 +2,9 @@
 
 import { REFILL, RESET_OFFSETS, SNAPSHOT } from '../../../notices/choices.ts'
 import type { NoticeKind } from '../../../notices/kinds.ts'
+import { ConnectError } from '../../errors.ts'
+import { isTolerated, tolerating } from '../../plugins/tolerated-gaps.ts'
+import type { Options } from './options.ts'
 import type { Table } from './table.ts'
 
 type Row = readonly [kind: NoticeKind, text: string, choice?: string]
@@ -79,3 +82,11 @@ export type Warning = keyof typeof WARNINGS
 
 /** Warns of a column, or without one of the whole table. */
 export type Warn = (table: Table, column: string | null, warning: Warning) => void
+
+/** Throws before the sink does what this warning would tell of, unless the config tolerates it. */
+export function requireTolerated({ toleratedGaps }: Options, warning: Warning, fact: string): void {
+  const [kind, , choice]: Row = WARNINGS[warning]
+  if (isTolerated(toleratedGaps, kind)) return
+  const setting = `${tolerating(toleratedGaps, [kind])}.`
+  throw new ConnectError(`${fact} ${setting}`, { choices: [setting, ...(choice ? [choice] : [])] })
+}

@@ -16,7 +16,8 @@ import { classifyError, Refusal } from './refusals.ts'
 import { inTransaction } from './session.ts'
 import { TargetTables } from './targets.ts'
 import { Tombstones } from './tombstones.ts'
-import { isMismatch, type TranslatedRecord, Translator } from './translator.ts'
+import { isChange, isMismatch, type TranslatedRecord, Translator } from './translator.ts'
+import { requireTolerated } from './warnings.ts'
 
 export interface Prepared {
   /** Returns the records, which are needed only if the queries are missing or fail. */
@@ -47,7 +48,7 @@ export class Writer {
   readonly #targets: TargetTables
   readonly #translator: Translator
   readonly #progress: Progress
-  readonly #maxRows: number
+  readonly #options: Options
 
   constructor(
     context: SinkContext,
@@ -65,7 +66,7 @@ export class Writer {
       this.#progress.warnOfTopic(topic, 'lostDelete'),
     )
     this.#translator = new Translator(this.#targets, options, tombstones)
-    this.#maxRows = options.batchSize
+    this.#options = options
   }
 
   /** Converts a batch. It sends nothing, so it can run while the server writes the batch before. */
@@ -76,7 +77,7 @@ export class Writer {
 
   draft(): Draft | undefined {
     if (this.#targets.areStale) return undefined
-    return new Draft(this.#translator, this.#targets, this.#maxRows)
+    return new Draft(this.#translator, this.#targets, this.#options.batchSize)
   }
 
   /** Writes a batch, and calls `onSent` once its statements have been sent to the server. */
@@ -105,7 +106,16 @@ export class Writer {
   }
 
   #readyOf(entries: readonly TranslatedRecord[]): Ready {
-    return { entries, queries: queriesOf(entries, this.#maxRows) }
+    return { entries, queries: queriesOf(entries, this.#options.batchSize) }
+  }
+
+  #checkTruncates(entries: Ready['entries']): void {
+    if (this.#progress.partitionedTopics.size === 0) return
+    for (const { outcome } of entries) {
+      if (!isChange(outcome) || !this.#progress.isUnordered(outcome)) continue
+      const fact = `The topic ${outcome.truncatedBy} has several partitions, so its truncate of ${outcome.table.sql} may remove later rows, or leave earlier ones.`
+      requireTolerated(this.#options, 'unorderedTruncate', fact)
+    }
   }
 
   /** Resolves to false if the server refuses a row. */
@@ -114,6 +124,7 @@ export class Writer {
     positions: readonly Position[],
     onSent: () => void,
   ): Promise<boolean> {
+    this.#checkTruncates(ready.entries)
     try {
       const unmatched = await inTransaction(this.#connection, async () => {
         await this.#offsets.advance(positions)
@@ -136,10 +147,16 @@ export class Writer {
     entries: readonly TranslatedRecord[],
     all: readonly Position[],
   ): Promise<Written> {
+    this.#checkTruncates(entries)
     const { bisected, positions } = await inTransaction(this.#connection, async () => {
       // Check the fence first, or a fenced worker would take its successor's rows for duplicates.
       await this.#offsets.advance(this.#offsets.current(all))
-      const bisected = await bisect(this.#context, this.#connection, entries, this.#maxRows)
+      const bisected = await bisect(
+        this.#context,
+        this.#connection,
+        entries,
+        this.#options.batchSize,
+      )
       const positions = before(bisected.stop?.left ?? [], all)
       await this.#offsets.advance(positions)
       return { bisected, positions }
