@@ -248,7 +248,7 @@ async function registry(): Promise<Client> {
       await produce(worker.client, 'avro', Buffer.concat([frame, Buffer.from(id)]))
     },
     snapshot: () => snapshotOf(server, async () => undefined),
-    afterRestore: { notice: /as after a restore/, moves: ['next'] },
+    afterRestore: { notice: /as after a restore/, moves: [] },
   }
 }
 

@@ -135,14 +135,20 @@ export const schemaChecks: Checks = {
     await endUndisturbed('importing')
   },
 
-  async 'a sink drops only the lost id that is given to another schema'() {
+  async 'a sink fails only at the lost id that is given to another schema'() {
     const { registry, write } = await startSink('reused')
     for (const subject of ['a', 'b']) await registry.remove(subject)
     await untilNotice('reused', /lacks the id/)
     await registry.import('c', 1, schemaOf('c', 'padding', 'id'))
     await untilNotice('reused', /had the id 1, as after a restore/)
-    await write(1, 'some padding', 'new schema')
     await write(2, 'kept schema')
+    await produce(worker.client, 'reused', Buffer.from([0, 0, 0, 0, 1, 2, 120, 2, 121]))
+    await until('the sink fails', async () =>
+      (await worker.failureOf('reused'))?.includes('has given the id 1 to another schema'),
+    )
+    await worker.restart('reused')
+    await until('the sink runs', async () => (await worker.failureOf('reused')) === undefined)
+    await write(1, 'some padding', 'new schema')
     await worker.remove('reused')
   },
 

@@ -32,6 +32,10 @@ export class Worker {
     if (!response.ok) throw new Error(await response.text())
   }
 
+  async restart(name: string): Promise<void> {
+    await fetch(`${this.#url}/${name}/restart?includeTasks=true`, { method: 'POST' })
+  }
+
   async remove(name: string): Promise<void> {
     await fetch(`${this.#url}/${name}`, { method: 'DELETE' })
   }

@@ -33,7 +33,9 @@ export function framedReader(
 ): Converter['fromBytes'] {
   const { setting } = registry
   const decoders = new Map<number, Decode | Promise<Decode>>()
-  registry.onLoss((id, loss) => loss === 'replaced' && decoders.delete(id))
+  /** The ids that have stood for two schemas. A record does not tell which of them it has. */
+  const reused = new Set<number>()
+  registry.onLoss((id, loss) => loss === 'replaced' && reused.add(id))
   const compiled = (schema: RegisteredSchema): Decode => {
     if (schema.schemaType !== type) {
       const other = CLASSES.get(schema.schemaType) ?? 'a converter for it'
@@ -63,6 +65,7 @@ export function framedReader(
     if (bytes === null) return NO_DATA
     const id = schemaIdOf(bytes)
     if (id === undefined || id >= 2 ** 31) throw notFramed(bytes, setting)
+    if (reused.has(id)) throw reusedId(id, topic, setting)
     const known = decoders.get(id) ?? load(id, topic)
     if (typeof known === 'function') return decoded(known, id, bytes)
     decoders.set(id, known)
@@ -97,6 +100,14 @@ function decoded(decode: Decode, id: number, bytes: Buffer): Data {
     // The decoders of Protobuf throw plain errors for bad data.
     throw new DataError(`cannot read the bytes with the schema ${id}: ${errorText(error)}`)
   }
+}
+
+function reusedId(id: number, topic: string, setting: string): ConnectError {
+  return new ConnectError(
+    `The schema registry of ${setting} has given the id ${id} to another schema, as after a ` +
+      `restore, and the next record of ${topic} may have either. To go on with the schema that ` +
+      'the registry has for that id, restart the connector.',
+  )
 }
 
 function notFramed(bytes: Buffer, setting: string): DataError {
