@@ -1,4 +1,5 @@
 import { DataError } from '../errors.ts'
+import { CUT_NANOSECONDS, CUT_NANOSECONDS_KEY } from '../plugins/cut-nanoseconds.ts'
 import type {
   Config,
   ConfigKey,
@@ -158,6 +159,7 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
           : key,
       ),
       flag('wrapper.for.nullables', false, 'Whether a field that may be null gets a wrapper type.'),
+      CUT_NANOSECONDS_KEY,
     ],
     unsupported: {
       ...OF_REGISTRY.unsupported,
@@ -188,6 +190,7 @@ function registryKeysWithoutEffect(config: Config, { isSink, prefix }: PluginUse
     [[logins[1]], config[logins[0]], `beside ${logins[0]}`],
     [[`${other}.subject.name.strategy`], true, `on a ${own}`],
     [[...ofSchema, ...ofWriting, ...ofNull], isSink, IN_SINK],
+    [[CUT_NANOSECONDS], !isSink, 'in a source'],
     [['use.latest.version'], !isSink && registers, 'without auto.register.schemas=false'],
     [
       ofSchema,

@@ -2,6 +2,7 @@ import { parseHttpUrl } from '../../../base/http-url.ts'
 import { parseStoreUrl } from '../../../base/store-url.ts'
 import { CANNED_ACLS, ENCRYPTIONS } from '../../../env/object-store.ts'
 import { isTimeZone } from '../data/local-time.ts'
+import { CUT_NANOSECONDS, CUT_NANOSECONDS_KEY } from '../plugins/cut-nanoseconds.ts'
 import type {
   Config,
   ConnectorDefinition,
@@ -103,6 +104,7 @@ export const s3Sink: ConnectorDefinition = {
       ['fail', 'rescue', 'allow'],
       'For a value that its column cannot hold.',
     ),
+    CUT_NANOSECONDS_KEY,
     TOLERATED_GAPS_KEY,
     key('s3.compression.type', 'none', 'The compression of JSON Lines and raw files.', {
       values: ['none', 'gzip'],
@@ -197,7 +199,7 @@ function withoutEffect(config: Config): WithoutEffect[] {
   const extractor = config['timestamp.extractor']
   return [
     [
-      ['parquet.codec', PORTABLE_KEY, TYPE_CHANGE_KEY],
+      ['parquet.codec', PORTABLE_KEY, TYPE_CHANGE_KEY, CUT_NANOSECONDS],
       !uses(PARQUET_FORMAT),
       'without ParquetFormat',
     ],

@@ -97,6 +97,7 @@ function decoded(decode: Decode, id: number, bytes: Buffer): Data {
   try {
     return decode(bytes.subarray(DATA_START))
   } catch (error) {
+    if (error instanceof ConnectError && !(error instanceof DataError)) throw error
     // The decoders of Protobuf throw plain errors for bad data.
     throw new DataError(`cannot read the bytes with the schema ${id}: ${errorText(error)}`)
   }

@@ -1,5 +1,4 @@
 /** Fields keep their names from the .proto file, and a `oneof` is flattened into its message. */
-import { once } from '../../../../base/once.ts'
 import { compile } from '../../../schemas/formats/proto-compiler.ts'
 import { type Field, type Message, mapOf } from '../../../schemas/formats/proto-file.ts'
 import { textOf } from '../../../schemas/formats/proto-literals.ts'
@@ -25,6 +24,8 @@ import {
 import type { PrimitiveType, Schema, Value } from '../../data/schema.ts'
 import { daysSince1970 } from '../../data/times.ts'
 import { int64Of } from '../../data/values.ts'
+import { ConnectError } from '../../errors.ts'
+import { CUT_NANOSECONDS } from '../../plugins/cut-nanoseconds.ts'
 import type { Config } from '../../plugins/definition.ts'
 import type { Converter, ConverterContext } from '../../plugins/task.ts'
 import { framedReader, typeCounter } from './framed-reader.ts'
@@ -41,11 +42,15 @@ interface TypedReader<From> {
 export function protobufConverter(
   registry: RegistryClient,
   config: Config,
-  { isKey, logger }: ConverterContext,
+  { isKey }: ConverterContext,
 ): Converter {
-  const warnOfCut = once(() =>
-    logger.warn({}, `${registry.setting} cuts digits from a Timestamp that has nanoseconds`),
-  )
+  const onCut = () => {
+    if (config[CUT_NANOSECONDS] === 'true') return
+    throw new ConnectError(
+      'A Timestamp has nanoseconds, and is read in microseconds. To cut such digits, set ' +
+        `${registry.setting}.${CUT_NANOSECONDS}=true.`,
+    )
+  }
   return {
     toBytes: protobufWriter(registry, config, isKey),
     fromBytes: framedReader(registry, 'PROTOBUF', ({ schema, references }) => {
@@ -54,7 +59,7 @@ export function protobufConverter(
       return (data) => {
         const [message, bytes] = readIndexes(compiled, data)
         const reader = readers.getOrInsertComputed(message, () =>
-          new Translation(warnOfCut).message(message),
+          new Translation(onCut).message(message),
         )
         const value = reader.read(decodeMessage(message, bytes, compiled.symbols))
         return { schema: reader.schema, value }
@@ -66,14 +71,14 @@ export function protobufConverter(
 class Translation {
   readonly #count = typeCounter()
   readonly #outer = new Set<Message>()
-  readonly #warnOfCut: () => void
+  readonly #onCut: () => void
 
-  constructor(warnOfCut: () => void) {
-    this.#warnOfCut = warnOfCut
+  constructor(onCut: () => void) {
+    this.#onCut = onCut
   }
 
   message(message: Message): TypedReader<Values> {
-    const known = wellKnown(message, this.#warnOfCut)
+    const known = wellKnown(message, this.#onCut)
     if (known !== undefined) return known
     const [wrapped] = WRAPPER.test(message.fullName) ? message.fields : []
     if (wrapped !== undefined) return this.#field(wrapped)
@@ -225,7 +230,7 @@ function scalar(typeName: string): TypedReader<ProtoValue> {
   }
 }
 
-function wellKnown(message: Message, warnOfCut: () => void): TypedReader<Values> | undefined {
+function wellKnown(message: Message, onCut: () => void): TypedReader<Values> | undefined {
   const at = (values: Values, number: number) => valueAt(message, values, number)
   const numberAt = (values: Values, number: number) => Number(integerIn(at(values, number)))
   switch (message.fullName) {
@@ -234,7 +239,7 @@ function wellKnown(message: Message, warnOfCut: () => void): TypedReader<Values>
         schema: { type: 'int64', isOptional: false, name: MICRO_INSTANT },
         read(values) {
           const nanos = integerIn(at(values, 2))
-          if (nanos % 1_000n !== 0n) warnOfCut()
+          if (nanos % 1_000n !== 0n) onCut()
           const micros = integerIn(at(values, 1)) * 1_000_000n + nanos / 1_000n
           if (BigInt.asIntN(64, micros) !== micros) throw new RangeError('a timestamp is too large')
           return int64Of(micros)

@@ -1,8 +1,9 @@
 import { isExactObject } from '../../../../base/json/exact-json.ts'
 import type { Clock } from '../../../../env/env.ts'
-import { memberOf } from '../../data/members.ts'
 import type { SinkRecord } from '../../data/record.ts'
-import { type Data, NO_DATA } from '../../data/schema.ts'
+import type { Data } from '../../data/schema.ts'
+import { ConnectError } from '../../errors.ts'
+import { CUT_NANOSECONDS } from '../../plugins/cut-nanoseconds.ts'
 import type { Config } from '../../plugins/definition.ts'
 import type { Content } from '../content.ts'
 import { Lines } from '../lines.ts'
@@ -23,7 +24,6 @@ import { keepsTypes, rescueValues } from './rescue.ts'
 import { TopicColumns } from './topic-columns.ts'
 import { fieldAt } from './type-change.ts'
 
-const CUT = 'loses digits, because a timestamp with a zone is stored in microseconds'
 const RESCUED = `is null where a value does not fit its column. That value is in ${RESCUED_COLUMN}`
 
 interface Shared {
@@ -40,7 +40,7 @@ interface Shared {
   readonly writers: Readonly<Record<'portable' | 'own', Write>>
 }
 
-type Write = (data: Data, topic: string, name: string) => string
+type Write = (data: Data) => string
 
 export function parquet(
   config: Config,
@@ -58,31 +58,21 @@ export function parquet(
     clock,
     columns: new TopicColumns(state, addedNames, config),
     warn: state.warn,
-    writers: { portable: warningWriter(state.warn, true), own: warningWriter(state.warn, false) },
+    writers: { portable: writerOf(config, true), own: writerOf(config, false) },
   }
   return (key, topic) => new ParquetContent(shared, key, topic)
 }
 
-/** Returns the writer of a row or an added column, which warns of fields that lose digits. */
-function warningWriter(warn: Warn, isPortable: boolean): Write {
-  let isCut = false
-  const style = rowStyle(isPortable, () => {
-    isCut = true
-  })
-  // A writer skips a field that repeats its last value, so the search needs a writer of its own.
-  const [write, writeField] = [rowWriter(style), rowWriter(style)]
-  return (data, topic, name) => {
-    isCut = false
-    const text = write(data)
-    if (!isCut) return text
-    if (data.schema?.type !== 'struct') warn(topic, name, CUT)
-    for (const field of data.schema?.type === 'struct' ? data.schema.fields : []) {
-      isCut = false
-      writeField(memberOf(data, field.name) ?? NO_DATA)
-      if (isCut) warn(topic, field.name, CUT)
-    }
-    return text
+/** Returns the writer of a row or an added column. */
+function writerOf(config: Config, isPortable: boolean): Write {
+  const onCut = () => {
+    if (config[CUT_NANOSECONDS] === 'true') return
+    throw new ConnectError(
+      'A timestamp with a zone has nanoseconds, and Parquet stores it in microseconds. To cut ' +
+        `such digits, set ${CUT_NANOSECONDS}=true.`,
+    )
   }
+  return rowWriter(rowStyle(isPortable, onCut))
 }
 
 /** A Parquet file whose types are fixed only at the end, so that any records can share it. */
@@ -124,11 +114,11 @@ class ParquetContent implements Content {
     const write = this.#isPortable ? writers.portable : writers.own
     const row = rowOf(record.value)
     const parts = [row]
-    let line = `[${write(row, this.#topic, 'value')}`
+    let line = `[${write(row)}`
     for (const column of added) {
       const data = column.of(record)
       parts.push(data)
-      line += `,${write(data, this.#topic, column.name)}`
+      line += `,${write(data)}`
     }
     const add = () => this.#lines.add(`${line}]`)
     if (parts.every(this.#isHeld)) return add

@@ -268,24 +268,25 @@ describe('converters for sinks', () => {
   })
 })
 
-it.each([
-  ['JsonSchema', 'JSON', { type: 'number' }, '0.30000000000000004', '0.300000000000000004'],
-  [
-    'Protobuf',
-    'PROTOBUF',
-    'syntax = "proto3"; import "google/protobuf/timestamp.proto"; message M { google.protobuf.Timestamp at = 1; }',
-    '{"at":"1970-01-01T00:00:00.000001Z"}',
-    '{"at":"1970-01-01T00:00:00.000001001Z"}',
-  ],
-] as const)('%sConverter warns once that it loses digits', async (name, type, of, kept, cut) => {
+it('JsonSchemaConverter warns once that it loses digits', async () => {
   const { logger, warnings } = statusLogger()
-  const { fromBytes } = await open(`${name}Converter`, {}, { logger })
+  const { fromBytes } = await open('JsonSchemaConverter', {}, { logger })
   const counts = []
-  for (const json of [kept, cut, cut]) {
-    await fromBytes('t', await framed(`digits-${name}`, type, of, json))
+  for (const json of ['0.30000000000000004', '0.300000000000000004', '0.300000000000000004']) {
+    await fromBytes('t', await framed('digits', 'JSON', { type: 'number' }, json))
     counts.push(warnings.length)
   }
   expect(counts).toEqual([0, 1, 1])
+})
+
+it('ProtobufConverter fails at nanoseconds, unless the config has them cut', async () => {
+  const schema =
+    'syntax = "proto3"; import "google/protobuf/timestamp.proto"; message M { google.protobuf.Timestamp at = 1; }'
+  const bytes = await framed('nanos', 'PROTOBUF', schema, '{"at":"1970-01-01T00:00:00.000001001Z"}')
+  const read = async (config = {}) =>
+    (await open('ProtobufConverter', config)).fromBytes('t', bytes)
+  await expect(read()).rejects.toMatchObject(failure('ConnectError', 'ottla.cut.nanoseconds=true'))
+  expect(textOf(await read({ 'ottla.cut.nanoseconds': 'true' }))).toBe('{"at":1}')
 })
 
 describe("AvroConverter in a subject's latest schema", () => {

@@ -24,12 +24,13 @@ afterAll(() => {
 })
 
 /** Each run is a new task. Its records take turns among two partitions, with a file for each. */
-async function lakeOf(runs: readonly (readonly (Data | string)[])[]) {
+async function lakeOf(runs: readonly (readonly (Data | string)[])[], more = {}) {
   const folder = mkdtempSync(join(root, 'topic-'))
   const config = {
     'store.url': pathToFileURL(folder).href,
     'ottla.offset.field': '_offset',
     ...CHANGING,
+    ...more,
   }
   const connector = connectorInMemory()
   let offset = 0
@@ -156,13 +157,15 @@ it('the warnings fit into the status, however many fields have one', async () =>
   expect(warnings.at(-1)).toMatch('more warnings')
 })
 
-it('the status names each field whose zoned timestamps lose their nanoseconds', async () => {
+it('a zoned timestamp with nanoseconds fails the task, unless the config has them cut', async () => {
   const zoned = { ...optional('string'), name: 'io.debezium.time.ZonedTimestamp' }
   const schema = struct({ kept: zoned, cut: zoned, nested: struct({ cut: zoned }) })
   const [micros, nanos] = ['2024-01-01T00:00:00.123456Z', '2024-01-01T00:00:00.123456789Z']
-  const { warnings } = await lakeOf([[{ schema, value: [micros, nanos, [nanos]] }]])
-  expect(warnings).toEqual([
-    expect.stringContaining('"cut" of orders loses digits'),
-    expect.stringContaining('"nested" of orders loses digits'),
-  ])
+  await lakeOf([[{ schema, value: [micros, micros, [micros]] }]])
+  const runs = [[{ schema, value: [micros, micros, [nanos]] }]]
+  await expect(lakeOf(runs)).rejects.toMatchObject({
+    name: 'ConnectError',
+    message: expect.stringContaining('ottla.cut.nanoseconds=true'),
+  })
+  expect((await lakeOf(runs, { 'ottla.cut.nanoseconds': 'true' })).warnings).toEqual([])
 })
