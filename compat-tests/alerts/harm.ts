@@ -26,7 +26,6 @@ export type Harm = readonly [
 
 export const SNAPSHOT = 'ottla connector snapshot $SOURCE public.t --wait'
 export const RESEND = `${SNAPSHOT}; ottla connector restart $SINK`
-export const REFILL = `psql -d $SINK -c 'truncate t'; ${RESEND}`
 
 /** Returns a cause that runs SQL beside an exact copy. In the end, `query` gives the same in both. */
 export function afterSql(

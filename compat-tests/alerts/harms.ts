@@ -4,10 +4,9 @@ import { KINDS, type NoticeKind } from '../../src/services/notices/kinds.ts'
 import { check } from '../runner/check.ts'
 import type { Postgres } from '../servers/postgres.ts'
 import type { Harm, Work } from './harm.ts'
-import { REFILL } from './harm.ts'
 import { OTHER_HARMS } from './other-harms.ts'
 import { becomes, Scene } from './scene.ts'
-import { LONG_DEFAULT, SINK_HARMS } from './sink-harms.ts'
+import { SINK_HARMS } from './sink-harms.ts'
 import { SOURCE_HARMS } from './source-harms.ts'
 import { startStage } from './stage.ts'
 
@@ -72,14 +71,14 @@ async function harmAndMend(scene: Scene, [work, kind, , cause]: Harm): Promise<v
 }
 
 async function twoKinds(scene: Scene): Promise<void> {
-  const watch = new Watch(scene, 'sink')
-  await scene.startCopy({ sink: { 'delete.enabled': undefined, 'ottla.tolerated.gaps': 'all' } })
-  await scene.sql('delete from t where id = 1')
+  const watch = new Watch(scene, 'source')
+  await scene.startCopy({ source: { 'skipped.operations': 't' } })
+  await scene.sql('truncate t; insert into t values (3, 30)')
   await watch.fires('stale-rows')
-  await scene.sql(LONG_DEFAULT)
+  await scene.sql('alter table t rename n to m; insert into t values (4, 40)')
   await watch.fires('stale-rows', 'wrong-values')
-  await watch.followRemedy('stale-rows', REFILL)
-  await scene.copied()
+  await watch.followRemedy('stale-rows')
+  await scene.copied('select id, m from t')
   await watch.ends()
 }
 

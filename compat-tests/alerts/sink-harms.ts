@@ -4,11 +4,14 @@ import type { Config } from '../pipeline/site.ts'
 import { afterSql, type Harm, type Mending, RESEND, SNAPSHOT } from './harm.ts'
 import { becomes, plainTo, type Scene } from './scene.ts'
 
-export const LONG_DEFAULT = `alter table t add terms text default repeat('x', 2000);
+const LONG_DEFAULT = `alter table t add terms text default repeat('x', 2000);
   insert into t values (3, 30)`
 
 const LARGE_VALUES = `alter table t add flags boolean[]; alter table t alter flags set storage external;
   update t set flags = array_fill(true, '{9000}')`
+
+/** An array of booleans has no placeholder, so the source sends null for it only on request. */
+const SENDS_NULL = { 'event.converting.failure.handling.mode': 'warn' }
 
 /** The events are then those of Debezium itself. */
 const WITHOUT_HEADER = {
@@ -67,7 +70,7 @@ export const SINK_HARMS: readonly Harm[] = [
     'an event has NULL in place of a large array',
     afterSql(
       'update t set n = 0',
-      { sql: LARGE_VALUES, source: WITHOUT_HEADER },
+      { sql: LARGE_VALUES, source: { ...WITHOUT_HEADER, ...SENDS_NULL } },
       'table t',
       `${FULL}; ${RESEND}`,
     ),
@@ -158,7 +161,7 @@ async function loseDelete(scene: Scene): Promise<Mending> {
 
 async function leaveOutOfFiles(scene: Scene): Promise<Mending> {
   await scene.createTable(LARGE_VALUES)
-  await scene.startSource(NOT_COMPACTED)
+  await scene.startSource({ ...NOT_COMPACTED, ...SENDS_NULL })
   await scene.startLake(scene.sink, {
     topics: scene.topic,
     'rotate.schedule.interval.ms': '500',
