@@ -67,16 +67,15 @@ export const refusalChecks: Checks = {
     deepEqual(pipeline.summary(), ['r 1', 'c 2'])
   },
 
-  async 'an added default fails the task, unless an event has brought it'(pipeline) {
+  async 'an added default fails no task, and the next event brings it'(pipeline) {
     await stoppedAfter(pipeline, FIVE)
     await pipeline.sql('alter table t add a int default 7; insert into t values (2)')
     await resume(pipeline)
     await pipeline.sql('alter table t add b int default 8')
-    const { tables } = await refusalOf(
-      resume(pipeline).then(() => pipeline.catchUp()),
-      /No event has had public.t.b/,
-    )
-    await snapshot(pipeline, tables)
+    await resume(pipeline)
+    await pipeline.catchUp()
+    await pipeline.sql('insert into t values (3)')
+    await pipeline.catchUp()
     equal(pipeline.events.at(-1)?.after?.['b'], 8)
   },
 

@@ -2,7 +2,7 @@ import { isHarm } from '../../../../notices/notice.ts'
 import type { HistoryEntry } from '../../../plugins/task.ts'
 import { isTolerated } from '../../../plugins/tolerated-gaps.ts'
 import { nameOf, type TableName } from '../catalog.ts'
-import { isKnownTable, type KnownColumn, type KnownTable } from '../history/known-table.ts'
+import { isKnownTable, type KnownTable } from '../history/known-table.ts'
 import { warningsOfAlterations } from '../history/warnings.ts'
 import type { StaleRows } from '../stale/stale-rows.ts'
 import { noticesOfGenerated } from '../table-warnings.ts'
@@ -68,11 +68,8 @@ export class GapGuard {
     const doubts = table.doubts.filter(
       (doubt) => !old?.doubts.includes(doubt) && !table.resending.includes(doubt),
     )
-    const wasShown = ({ number }: KnownColumn) => {
-      const column = old?.columns[number - 1]
-      return column?.isUnsent && column.seenLsn <= this.#lsn
-    }
-    const columns = table.columns.map((one) => (wasShown(one) ? { ...one, isUnsent: false } : one))
+    // An added default only alerts, since the next write in its table sends it.
+    const columns = table.columns.map((column) => ({ ...column, isUnsent: false }))
     const notices = warningsOfAlterations(this.#stale, { ...table, doubts, columns }, lsn)
     return this.#refused(notices.map((notice) => ({ table, notice })))
   }

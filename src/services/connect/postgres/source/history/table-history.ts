@@ -61,7 +61,7 @@ export class TableHistory {
   /** The entries that the next batch stores, by their database and table. */
   readonly #changes = new Map<string, HistoryEntry>()
   readonly #guard: GapGuard
-  /** The tables with a column that is in doubt, or that no event has had. */
+  /** The tables with a column that is in doubt. */
   readonly #altered = new Set<number>()
   /** The tables that this task's snapshot has yet to send, and those that nothing sends. */
   readonly #awaited = new Set<number>()
@@ -373,7 +373,7 @@ export class TableHistory {
     if (!isDeepStrictEqual(table, this.#tables.get(oid))) this.#store({ table: oid }, table)
     this.#tables.set(oid, table)
     const isInDoubt = table.doubts.some((doubt) => typeof doubt === 'number')
-    if (isInDoubt || table.columns.some(({ isUnsent }) => isUnsent)) this.#altered.add(oid)
+    if (isInDoubt) this.#altered.add(oid)
     else this.#altered.delete(oid)
     this.#progress.warnOf(oid, warningsOfHistory(this.gaps.stale, table, this.#sentLsn))
   }
