@@ -29,7 +29,7 @@ it('runs a file under its name, goes on there, and starts over with --reset', as
   const failed = await run(strict)
   expect(failed).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/offset 1 of orders-0.* oops/),
+    stderr: expect.stringMatching(/offset 1 of orders-0.* oops/s),
   })
   const script = `${/SET .*?;/.exec(failed.stderr)} ${strict}`
   const first = await run(Buffer.from(`\ufeff${script}`, 'utf16le'))
