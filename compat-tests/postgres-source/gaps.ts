@@ -54,7 +54,9 @@ async function play(pipeline: Pipeline, given: GapCase, isRunning: boolean): Pro
   const goOn = () => (isRunning ? untilChecked(pipeline) : resume(pipeline))
   if (given.warning === undefined) await goOn()
   else {
-    await refusalOf(goOn(), given.warning)
+    // Some gaps count only once the stream has passed the time at which the catalog was read.
+    const refused = isRunning ? goOn() : goOn().then(() => untilChecked(pipeline))
+    await refusalOf(refused, given.warning)
     const { kinds } = await refusalOf(resume(pipeline), given.warning)
     pipeline.tolerated = kinds
     await resume(pipeline)

@@ -185,7 +185,9 @@ it.each(['TRY(CAST(id AS INT))', 'TRY_CAST(id AS INT)'])(
     const script = (value: string) =>
       `${KEYED} ${OUT} INSERT INTO out SELECT n, SUM(${value}) FROM t GROUP BY n`
     await store(client, [put('5', 1), put('x', 1)])
-    await expect(printed(client, script('CAST(id AS INT)'))).rejects.toThrow('TRY_CAST or TRY(…)')
+    await expect(printed(client, script('CAST(id AS INT)'))).rejects.toThrow(
+      'guard the expression with TRY(…)',
+    )
     await printed(client, script(guarded))
     expect(texts(await rowsIn(client, 'out'))).toEqual(['1 5'])
   },
