@@ -3,8 +3,10 @@ import { OPEN_ADMIN_PORT } from './admin/open-admin-port.ts'
 import type {
   ConnectBrokerOptions,
   FaultWait,
+  GroupOffsets,
   IdleWait,
   RemoteBroker,
+  RemoteParts,
   StartBroker,
   StartBrokerOptions,
   StartCluster,
@@ -82,10 +84,11 @@ export const startCluster: StartCluster = async (...given) => {
  */
 export const connectBroker: (
   options?: ConnectBrokerOptions,
-) => Promise<RemoteBroker & TestIsolation & IdleWait & FaultWait> = async (...given) => {
-  const [options = {}] = checkedArguments('connectBroker', { options: OF_CONNECTION }, given)
-  return (await import('./remote/connect-broker.ts')).connectTo(options)
-}
+) => Promise<RemoteBroker & TestIsolation & IdleWait & FaultWait & GroupOffsets & RemoteParts> =
+  async (...given) => {
+    const [options = {}] = checkedArguments('connectBroker', { options: OF_CONNECTION }, given)
+    return (await import('./remote/connect-broker.ts')).connectTo(options)
+  }
 
 /** Starts nodes in the thread of a test, which may starve them. */
 async function startHere<Kafka extends RunningBroker | RunningCluster>(

@@ -191,22 +191,6 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
   /**
-   * Resolves to the offsets that a group has committed, sorted by topic and partition. Those of a
-   * share group are its start offsets.
-   */
-  groupOffsets(groupId: string): Promise<GroupOffset[]>
-  /**
-   * Commits offsets for a group, which reads from there at its next start. Like Kafka, it refuses a
-   * group that has members.
-   *
-   * ```js
-   * await broker.produce('orders', ['tea', 'cake'])
-   * await broker.setGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1 }])
-   * assert.equal((await broker.groupOffsets('billing'))[0].offset, 1)
-   * ```
-   */
-  setGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<void>
-  /**
    * Calls the listener for each event. Returns a function that removes the listener.
    *
    * ```js
@@ -268,6 +252,26 @@ export interface IdleWait {
   waitForIdle(options?: WaitForIdleOptions): Promise<void>
 }
 
+/** What every broker and cluster offers for the offsets of groups. */
+export interface GroupOffsets {
+  /**
+   * Resolves to the offsets that a group has committed, sorted by topic and partition. Those of a
+   * share group are its start offsets.
+   */
+  groupOffsets(groupId: string): Promise<GroupOffset[]>
+  /**
+   * Commits offsets for a group, which reads from there at its next start. Like Kafka, it refuses a
+   * group that has members.
+   *
+   * ```js
+   * await broker.produce('orders', ['tea', 'cake'])
+   * await broker.setGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1 }])
+   * assert.equal((await broker.groupOffsets('billing'))[0].offset, 1)
+   * ```
+   */
+  setGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<void>
+}
+
 /** What every broker and cluster offers for tests with fault rules. */
 export interface FaultWait {
   /**
@@ -305,7 +309,13 @@ export interface Reports {
 }
 
 /** A broker in this process. */
-export interface EmbeddedBroker extends EmbeddedKafka, Reports, TestIsolation, IdleWait, FaultWait {
+export interface EmbeddedBroker
+  extends EmbeddedKafka,
+    Reports,
+    TestIsolation,
+    IdleWait,
+    FaultWait,
+    GroupOffsets {
   readonly host: string
   readonly port: number
   /**
@@ -841,7 +851,8 @@ export interface EmbeddedCluster
     Reports,
     TestIsolation,
     IdleWait,
-    FaultWait {
+    FaultWait,
+    GroupOffsets {
   /** The nodes, indexed by node id. */
   readonly nodes: readonly EmbeddedNode[]
   /**
@@ -914,17 +925,21 @@ export type BrokerControls = Pick<
   | 'waitForRecords'
   | 'waitForGroup'
   | 'caughtUp'
-  | 'groupOffsets'
-  | 'setGroupOffsets'
 >
 
 /**
  * A broker or a cluster in another process. What is synchronous in `startBroker`, such as
- * `faults.add`, is synchronous here too. `connectBroker` adds `TestIsolation`, `IdleWait` and
- * `FaultWait`.
+ * `faults.add`, is synchronous here too. `connectBroker` adds `TestIsolation`, `IdleWait`,
+ * `FaultWait`, `GroupOffsets` and `RemoteParts`.
  */
 export interface RemoteBroker extends BrokerControls, AsyncDisposable {
   readonly adminUrl: string
+  /** Ends the waits of this object, and leaves the broker running. A test need not call it. */
+  close(): Promise<void>
+}
+
+/** The nodes and addresses of a broker or a cluster in another process. */
+export interface RemoteParts {
   /** The broker's registry, if it has one, with a login if that needs one. */
   readonly schemaRegistryUrl?: string
   /** For `newBroker` with `tls`, the PEM certificate that clients must trust. */
@@ -938,8 +953,6 @@ export interface RemoteBroker extends BrokerControls, AsyncDisposable {
   readonly nodes: readonly RemoteNode[]
   /** Resolves to the node that coordinates a group. After a failure, it waits for the next one. */
   coordinatorOf(groupId: string, options?: WaitOptions): Promise<RemoteNode>
-  /** Ends the waits of this object, and leaves the broker running. A test need not call it. */
-  close(): Promise<void>
 }
 
 export type RemoteNode = Pick<EmbeddedNode, 'id' | 'bootstrapServers' | 'stop' | 'kill' | 'start'>

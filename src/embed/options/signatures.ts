@@ -129,49 +129,58 @@ export const OFFSETS = required(
 )
 const COORDINATOR_OF: Signature = { takes: { groupId: NAME, options: objectOf(WAIT) } }
 
-const CONTROLS: Signatures<Api.BrokerControls & Api.TestIsolation & Api.IdleWait & Api.FaultWait> =
-  {
-    createTopics: { takes: { topics: required(TOPICS) } },
-    reset: { takes: { options: objectOf(RESET) }, mayBeHook: true },
-    clearRecords: { takes: { options: objectOf(CLEAR) }, mayBeHook: true },
-    produce: {
-      takes: {
-        topic: NAME,
-        // The records are checked as they are encoded.
-        records: required({ is: 'a list', accepts: Array.isArray }),
-        options: objectOf(PRODUCE),
-      },
+const CONTROLS: Signatures<
+  Api.BrokerControls & Api.TestIsolation & Api.IdleWait & Api.FaultWait & Api.GroupOffsets
+> = {
+  createTopics: { takes: { topics: required(TOPICS) } },
+  reset: { takes: { options: objectOf(RESET) }, mayBeHook: true },
+  clearRecords: { takes: { options: objectOf(CLEAR) }, mayBeHook: true },
+  produce: {
+    takes: {
+      topic: NAME,
+      // The records are checked as they are encoded.
+      records: required({ is: 'a list', accepts: Array.isArray }),
+      options: objectOf(PRODUCE),
     },
-    records: { takes: { topic: NAME, options: objectOf(READ) } },
-    get: { takes: { topic: NAME, key: KEY, options: objectOf(GET) } },
-    history: {
-      takes: {
-        topic: NAME,
-        key: KEY,
-        options: objectOf<Api.HistoryOptions>({ ...GET, fromOffset: COUNT, limit: COUNT }),
-      },
+  },
+  records: { takes: { topic: NAME, options: objectOf(READ) } },
+  get: { takes: { topic: NAME, key: KEY, options: objectOf(GET) } },
+  history: {
+    takes: {
+      topic: NAME,
+      key: KEY,
+      options: objectOf<Api.HistoryOptions>({ ...GET, fromOffset: COUNT, limit: COUNT }),
     },
-    waitForRecords: {
-      takes: {
-        topic: NAME,
-        options: objectOf<Api.WaitForRecordsOptions>({ where: FUNCTION, ...WAIT_FOR_RECORDS }),
-      },
+  },
+  waitForRecords: {
+    takes: {
+      topic: NAME,
+      options: objectOf<Api.WaitForRecordsOptions>({ where: FUNCTION, ...WAIT_FOR_RECORDS }),
     },
-    waitForGroup: {
-      takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },
-    },
-    waitForConsumer: { takes: { topic: NAME, options: objectOf(WAIT_FOR_CONSUMER) } },
-    waitForIdle: { takes: { options: objectOf(WAIT_FOR_IDLE) }, mayBeHook: true },
-    waitForFault: { takes: { fault: FAULT, options: objectOf(WAIT_FOR_FAULT) } },
-    caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
-    groupOffsets: { takes: { groupId: NAME } },
-    setGroupOffsets: { takes: { groupId: NAME, offsets: OFFSETS } },
-  }
+  },
+  waitForGroup: {
+    takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },
+  },
+  waitForConsumer: { takes: { topic: NAME, options: objectOf(WAIT_FOR_CONSUMER) } },
+  waitForIdle: { takes: { options: objectOf(WAIT_FOR_IDLE) }, mayBeHook: true },
+  waitForFault: { takes: { fault: FAULT, options: objectOf(WAIT_FOR_FAULT) } },
+  caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
+  groupOffsets: { takes: { groupId: NAME } },
+  setGroupOffsets: { takes: { groupId: NAME, offsets: OFFSETS } },
+}
 
-export const REMOTE: Signatures<Api.RemoteBroker> = { ...CONTROLS, coordinatorOf: COORDINATOR_OF }
+export const REMOTE: Signatures<Api.RemoteBroker & Api.RemoteParts> = {
+  ...CONTROLS,
+  coordinatorOf: COORDINATOR_OF,
+}
 
 const KAFKA: Signatures<
-  Api.EmbeddedKafka & Api.Reports & Api.TestIsolation & Api.IdleWait & Api.FaultWait
+  Api.EmbeddedKafka &
+    Api.Reports &
+    Api.TestIsolation &
+    Api.IdleWait &
+    Api.FaultWait &
+    Api.GroupOffsets
 > = {
   ...CONTROLS,
   findings: NOTHING,

@@ -9,6 +9,7 @@ import type {
   EmbeddedKafka,
   EmbeddedNode,
   FaultRule,
+  GroupOffsets,
   StoredRecord,
   WaitOptions,
 } from '../contract/contract.ts'
@@ -36,7 +37,7 @@ export type Answer = { readonly result: unknown } | { readonly error: SentError 
 
 /** Makes a call. Its error is part of the answer, so that the caller can throw the same one. */
 export async function answerCall(
-  kafka: EmbeddedKafka,
+  kafka: EmbeddedKafka & GroupOffsets,
   name: string,
   given: readonly unknown[],
 ): Promise<Answer> {
@@ -49,7 +50,7 @@ export async function answerCall(
   }
 }
 
-function callsOf(kafka: EmbeddedKafka) {
+function callsOf(kafka: EmbeddedKafka & GroupOffsets) {
   const { clock, faults, recorder } = kafka
   const probes = RunningKafka.probesOf(kafka)
   const added = addedFaults.getOrInsertComputed(kafka, () => new Map())
@@ -105,7 +106,7 @@ function callsOf(kafka: EmbeddedKafka) {
   }
 }
 
-function callsOfGroupsAndNodes(kafka: EmbeddedKafka) {
+function callsOfGroupsAndNodes(kafka: EmbeddedKafka & GroupOffsets) {
   return {
     groupOffsets: kafka.groupOffsets.bind(kafka),
     setGroupOffsets: kafka.setGroupOffsets.bind(kafka),

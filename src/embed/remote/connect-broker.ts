@@ -23,7 +23,12 @@ import { AdminClient } from './admin-client.ts'
 import { OwnWorker } from './own-worker.ts'
 import { addressesOf } from './remote-addresses.ts'
 
-type Connected = Api.RemoteBroker & Api.TestIsolation & Api.IdleWait & Api.FaultWait
+type Connected = Api.RemoteBroker &
+  Api.TestIsolation &
+  Api.IdleWait &
+  Api.FaultWait &
+  Api.GroupOffsets &
+  Api.RemoteParts
 
 const NO_URL =
   'connectBroker: OTTLA_ADMIN_URL is not set. Run the tests under `ottla run --admin-port 0`, use the global setup ottla/vitest-setup or ottla/jest, or pass { adminUrl }.'

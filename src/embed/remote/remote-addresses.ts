@@ -1,10 +1,10 @@
 import { environmentVariables } from '../../env/node/process/variables.ts'
 import { brokerVariables } from '../../launch/variables.ts'
-import type { RemoteBroker } from '../contract/contract.ts'
+import type { RemoteBroker, RemoteParts } from '../contract/contract.ts'
 import type { Calls } from './calls.ts'
 
 type Addresses = Pick<
-  RemoteBroker,
+  RemoteBroker & RemoteParts,
   'brokers' | 'bootstrapServers' | 'schemaRegistryUrl' | 'ca' | 'env'
 >
 
