@@ -98,8 +98,6 @@ const API = {
       sql: ['select 1'],
       waitForGroup: ['billing', 'Empty', WAIT],
       caughtUp: ['billing', { topic: 'orders', ...WAIT }],
-      groupOffsets: ['billing'],
-      setGroupOffsets: ['billing', OFFSETS],
       on: ['closed', () => {}],
     },
   ],
@@ -111,6 +109,10 @@ const API = {
     },
   ],
   IdleWait: [() => broker, { waitForIdle: [IDLE] }],
+  GroupOffsets: [
+    () => broker,
+    { groupOffsets: ['billing'], setGroupOffsets: ['billing', OFFSETS] },
+  ],
   FaultWait: [() => broker, { waitForFault: () => [opaque(broker.faults.add(RULE)), FIRED] }],
   Reports: [() => broker, { findings: [], neededAcls: [], chaos: [], explain: [] }],
   EmbeddedBroker: [() => broker, { snapshot: [], restore: () => [snapshot] }],
@@ -122,7 +124,7 @@ const API = {
       coordinatorOf: ['billing', WAIT],
     },
   ],
-  RemoteBroker: [
+  RemoteParts: [
     () => library.connectBroker({ adminUrl: adminPort.url, user: GATEWAYS.users[0] }),
     { coordinatorOf: ['billing', WAIT] },
   ],
