@@ -155,7 +155,9 @@ describe('ottla produce and consume', () => {
     }
     expect(await refusal('{"value":"good"}\r\n\r\n{"value":"bad"')).toEqual([
       1,
-      expect.stringMatching(/^ottla: line 3 is not JSON: .+ \(sent 1 record to checked\)\n$/),
+      expect.stringMatching(
+        /^ottla: line 3 is not JSON: .+ \(sent 1 record to checked\); a second run would repeat them\n$/,
+      ),
     ])
     expect(await refusal('{"id":7,"value":"x"}')).toEqual([
       1,
