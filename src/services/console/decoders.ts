@@ -1,7 +1,7 @@
 import { HttpError } from '../../http/http-error.ts'
 import { DATA_START, schemaIdOf } from '../schemas/wire-format.ts'
-import { DECODERS, type Decoder } from './data.ts'
 import { readableJson } from './json-text.ts'
+import { DECODERS, type Decoder } from './record-data.ts'
 
 /** A key, a value or the value of a header, as pages, searches, filters and exports see it. */
 export interface Field {

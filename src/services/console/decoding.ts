@@ -3,8 +3,8 @@ import type { Decoded } from '../../client/record-json.ts'
 import type { Clock } from '../../env/env.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { schemaIdOf } from '../schemas/wire-format.ts'
-import type { Decoder } from './data.ts'
 import { chosenField, type Decoders, type Field, guessedField } from './decoders.ts'
+import type { Decoder } from './record-data.ts'
 
 /** Decodes data with its schema. Resolves to undefined for data that has no schema. */
 export type ToJson = (bytes: Buffer) => Promise<string | undefined>

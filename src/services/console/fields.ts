@@ -1,7 +1,7 @@
-import type { FieldData, RecordData } from './data.ts'
 import { originOf } from './dead-letters.ts'
 import { type Field, MAX_TEXT_BYTES } from './decoders.ts'
 import type { DecodedRecord } from './decoding.ts'
+import type { FieldData, RecordData } from './record-data.ts'
 
 export function recordData({ record, key, value, headers }: DecodedRecord): RecordData {
   const { partition, offset, timestampMs } = record

@@ -4,8 +4,8 @@ import { HttpError } from '../../http/http-error.ts'
 import { InputError } from '../input/input-error.ts'
 import { KEY_ENCODINGS, keyBytesOf } from '../input/key-encodings.ts'
 import { keyAsJson } from '../input/key-field.ts'
-import type { KeyData } from './data.ts'
 import { promptly } from './outages.ts'
+import type { KeyData } from './record-data.ts'
 import { shown } from './records.ts'
 import {
   authorize,

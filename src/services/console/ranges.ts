@@ -4,7 +4,7 @@ import { bordersOf } from '../../client/partition-sizes.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { OffsetRange } from '../analysis/strata.ts'
-import type { Cursor } from './data.ts'
+import type { Cursor } from './record-data.ts'
 import { numberIn } from './request.ts'
 import { allChosen } from './topics.ts'
 

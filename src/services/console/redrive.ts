@@ -6,11 +6,11 @@ import { describeTopics } from '../../client/topics.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { offsetsIn } from '../analysis/strata.ts'
 import { refusalFor } from '../refusals.ts'
-import type { RedrivePlan, RedriveResult, RedriveStep } from './data.ts'
 import { hasCopy, originOf, ownHeadersOf, subscriptionOf } from './dead-letters.ts'
 import { committedRanges, cursorAt } from './ranges.ts'
 import { recordsAt, scan } from './record-scan.ts'
 import { selectionOf } from './record-search.ts'
+import type { RedrivePlan, RedriveResult, RedriveStep } from './redrive-data.ts'
 import {
   type ActionRequest,
   authorize,

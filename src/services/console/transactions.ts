@@ -3,7 +3,7 @@ import { OffsetTime, offsetsAt } from '../../client/offsets.ts'
 import { Reader } from '../../client/reader.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
-import type { RecordData } from './data.ts'
+import type { RecordData } from './record-data.ts'
 
 type Transaction = NonNullable<RecordData['transaction']>
 

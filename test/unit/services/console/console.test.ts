@@ -27,12 +27,12 @@ import type {
   GroupData,
   GroupDetails,
   ProblemData,
-  RecordsData,
   TopicData,
   TopicDetails,
 } from '../../../../src/services/console/data.ts'
 import { consoleApi } from '../../../../src/services/console/http-api.ts'
 import { PAGES } from '../../../../src/services/console/pages.ts'
+import type { RecordsData } from '../../../../src/services/console/record-data.ts'
 import { Sampler } from '../../../../src/services/console/sampler.ts'
 import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'
 import { clusterClient } from '../../../cluster-client.ts'

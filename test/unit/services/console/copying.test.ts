@@ -3,13 +3,13 @@ import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
 import { Publisher, type RecordToPublish } from '../../../../src/client/publisher.ts'
 import type { EmbeddedBroker } from '../../../../src/embed/contract/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
-import type { CopyData } from '../../../../src/services/console/data.ts'
 import {
   draftOf,
   headerIn,
   headerLines,
   membersOf,
 } from '../../../../src/services/console/page/topic/draft.ts'
+import type { CopyData } from '../../../../src/services/console/record-data.ts'
 import { recordsAt } from '../../../../src/services/console/record-scan.ts'
 import { withSchemaId } from '../../../../src/services/schemas/wire-format.ts'
 import { clusterClient } from '../../../cluster-client.ts'

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { CopyData, RecordData } from '../../data.ts'
+import type { CopyData, RecordData } from '../../record-data.ts'
 import { type Copied, CopyButton } from '../clipboard.tsx'
 import { Dialog, Opener } from '../dialog.tsx'
 import { get, type Loaded, request } from '../loading.ts'

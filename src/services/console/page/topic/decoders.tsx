@@ -1,4 +1,4 @@
-import { DECODERS } from '../../data.ts'
+import { DECODERS } from '../../record-data.ts'
 import { Select } from '../inputs.tsx'
 import { ask, changeQuery, usePlace } from '../place.ts'
 

@@ -1,4 +1,4 @@
-import type { CopyData, WholeField } from '../../data.ts'
+import type { CopyData, WholeField } from '../../record-data.ts'
 
 // Converts between the bytes of a record and the texts of the form that produces one.
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { ExportSize } from '../../data.ts'
+import type { ExportSize } from '../../record-data.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { Choice, type Options } from '../inputs.tsx'
 import { request, useView } from '../loading.ts'

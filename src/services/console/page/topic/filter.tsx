@@ -1,5 +1,5 @@
 import { useId, useState } from 'preact/hooks'
-import type { RecordData } from '../../data.ts'
+import type { RecordData } from '../../record-data.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { Choice, type Options, Text } from '../inputs.tsx'
 import { ask, changeQuery } from '../place.ts'

@@ -1,4 +1,5 @@
-import type { KeyData, TopicDetails } from '../../data.ts'
+import type { TopicDetails } from '../../data.ts'
+import type { KeyData } from '../../record-data.ts'
 import { Committed, type Options, Select } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Facts, WhenLoaded } from '../parts.tsx'

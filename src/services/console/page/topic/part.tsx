@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { SampleData, SubjectData, WholeField } from '../../data.ts'
+import type { SampleData, SubjectData } from '../../data.ts'
+import type { WholeField } from '../../record-data.ts'
 import { Choice, type Options, Text } from '../inputs.tsx'
 import { jsonParts } from '../json-parts.ts'
 import { request } from '../loading.ts'

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useId, useState } from 'preact/hooks'
-import type { CopyData, PositionData, SubjectData, TopicData } from '../../data.ts'
+import type { PositionData, SubjectData, TopicData } from '../../data.ts'
+import type { CopyData } from '../../record-data.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { Check, Choice, pairsIn, partitionOptions, Text } from '../inputs.tsx'
 import { change, Problem, useView } from '../loading.ts'

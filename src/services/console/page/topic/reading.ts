@@ -1,5 +1,5 @@
 import { useCallback, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { type Cursor, PAGE_RECORDS, type RecordData, type RecordsData } from '../../data.ts'
+import { type Cursor, PAGE_RECORDS, type RecordData, type RecordsData } from '../../record-data.ts'
 import { get, type Loaded } from '../loading.ts'
 import { changeQuery, pathOf } from '../place.ts'
 

@@ -1,4 +1,4 @@
-import type { FieldData, RecordData } from '../../data.ts'
+import type { FieldData, RecordData } from '../../record-data.ts'
 import { Opener } from '../dialog.tsx'
 import { Json } from '../json.tsx'
 import { useView } from '../loading.ts'

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { FieldData, RecordData } from '../../data.ts'
+import type { FieldData, RecordData } from '../../record-data.ts'
 import { Opener } from '../dialog.tsx'
 import { Check, Committed, type Options, partitionOptions, Select } from '../inputs.tsx'
 import { Gaps, Trouble } from '../parts.tsx'

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { RedrivePlan, RedriveResult, RedriveStep } from '../../data.ts'
+import type { RedrivePlan, RedriveResult, RedriveStep } from '../../redrive-data.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { get, send } from '../loading.ts'
 import { notify } from '../notices.tsx'

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { PositionData, RecordData } from '../../data.ts'
+import type { PositionData } from '../../data.ts'
+import type { RecordData } from '../../record-data.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { Text } from '../inputs.tsx'
 import { change } from '../loading.ts'
