@@ -84,6 +84,12 @@ export const COMMANDS: readonly CommandRow[] = [
     summary: 'move all replicas off nodes',
   },
   {
+    name: 'redrive',
+    program: 'client',
+    words: 'TOPIC',
+    summary: 'send dead letters back to their topics',
+  },
+  {
     name: 'replay',
     program: 'client',
     words: 'FILE',

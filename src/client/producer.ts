@@ -108,7 +108,7 @@ const PAUSE_MS = 100
  */
 const MAX_TRANSACTIONAL_VERSION = 11
 /** A batch with such an error has not been stored by an earlier attempt either. */
-const INVALID_CONTENT: ReadonlySet<number> = new Set([
+export const INVALID_CONTENT: ReadonlySet<number> = new Set([
   ErrorCode.MESSAGE_TOO_LARGE,
   ErrorCode.RECORD_LIST_TOO_LARGE,
   ErrorCode.INVALID_RECORD,

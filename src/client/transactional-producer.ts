@@ -232,6 +232,6 @@ export class TransactionalProducer {
   }
 }
 
-function isFencing(error: unknown): error is BrokerError {
+export function isFencing(error: unknown): error is BrokerError {
   return error instanceof BrokerError && FENCED.has(error.code)
 }

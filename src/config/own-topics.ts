@@ -99,6 +99,11 @@ export const OWN_TOPICS = {
     owner: 'init files',
     configs: { 'ottla.key.index': true, 'segment.bytes': 4 * MIB },
   },
+  redrives: {
+    name: '_ottla_redrives',
+    owner: 'redrives',
+    configs: { 'segment.bytes': MIB },
+  },
   deviceCalls: {
     name: '_ottla_device_calls',
     owner: 'devices',

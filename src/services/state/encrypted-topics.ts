@@ -34,6 +34,7 @@ const ROWS: Record<keyof typeof OWN_TOPICS, Omit<EncryptedTopic, 'topic'> | 'has
   mqtt: 'has no secrets',
   deviceCalls: 'has no secrets',
   init: 'has no secrets',
+  redrives: 'has no secrets',
 }
 
 export const ENCRYPTED_TOPICS: readonly EncryptedTopic[] = Object.entries(ROWS).flatMap(

@@ -148,7 +148,7 @@ export const NOT_READS = [
     topic: 'alter create delete trim',
     user: 'create delete update',
   }).flatMap(([noun, verbs]) => verbs.split(' ').map((verb) => `${noun} ${verb}`)),
-  ...['connect', 'console', 'import', 'produce', 'replay', 'restore'],
+  ...['connect', 'console', 'import', 'produce', 'redrive', 'replay', 'restore'],
   ...['kafka-console-producer', 'kafka-consumer-perf-test', 'kafka-producer-perf-test'],
   ...['kafka-delete-records', 'kafka-leader-election', 'kafka-storage'],
 ]

@@ -472,7 +472,7 @@ describe('dead letters', () => {
     await filled('many')
     await filled(
       'dlq.many',
-      numbered(250).map((text) => letter(0, text, 'many')),
+      numbered(1_250).map((text) => letter(0, text, 'many')),
     )
     const left: number[] = []
     for (let from = 'oldest'; left.at(-1) !== 0;) {
@@ -482,8 +482,8 @@ describe('dead letters', () => {
       left.push(step.left)
       from = `after:${step.position}`
     }
-    expect(left).toEqual([150, 50, 0])
-    expect(await valuesOf('many')).toEqual(numbered(250))
+    expect(left).toEqual([750, 250, 0])
+    expect(await valuesOf('many')).toEqual(numbered(1_250))
   })
 })
 

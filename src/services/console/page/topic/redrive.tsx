@@ -1,5 +1,14 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { RedrivePlan, RedriveResult, RedriveStep } from '../../redrive-data.ts'
+import {
+  addCounts,
+  addSent,
+  NO_LETTERS,
+  NONE_SENT,
+  type RedrivePlan,
+  type RedriveResult,
+  type RedriveStep,
+  type SentLetters,
+} from '../../redrive-data.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { get, send } from '../loading.ts'
 import { notify } from '../notices.tsx'
@@ -15,7 +24,7 @@ interface RedriveProps extends Closing {
   readonly query: URLSearchParams
 }
 
-type Done = Pick<RedriveResult, 'sent' | 'failed'> & { readonly step?: RedriveStep }
+type Done = SentLetters & { readonly step?: RedriveStep }
 
 function goingOn(query: URLSearchParams, step: RedriveStep | undefined): URLSearchParams {
   return step === undefined
@@ -39,17 +48,19 @@ export function Redrive({ topic, query, close }: RedriveProps) {
   const submit = async () => {
     // Letters that arrive meanwhile are left out, or a record that fails again would loop forever.
     const chosen = changeQuery(query, { until: plan?.end ?? '' })
-    let sum: Done = done ?? { sent: 0, failed: [] }
+    let sum: Done = done ?? NONE_SENT
     setDone(sum)
     while (sum.step?.left !== 0 && !hasLeft.current) {
       const step = await send<RedriveResult>(shown(`${path}?${goingOn(chosen, sum.step)}`), {
         topics: plan?.topics,
       })
-      sum = { step, sent: sum.sent + step.sent, failed: sum.failed.concat(step.failed) }
+      sum = { ...addSent(sum, step), step }
       setDone(sum)
     }
-    if (sum.failed.length > 0 && !hasLeft.current) return
-    notify(`Sent ${count(sum.sent)} of ${formatCount(total, 'record')} again.`)
+    const isWhole = sum.sent === total
+    if (!isWhole && !hasLeft.current) return
+    const rest = sum.step?.left === 0 ? '' : ' The next redrive goes on from there.'
+    notify(`Sent ${count(sum.sent)} of ${formatCount(total, 'record')} again.${rest}`)
     close()
   }
   const isReady = plan?.left === 0 && total > 0 && done?.step?.left !== 0
@@ -84,18 +95,14 @@ function usePlan(path: string, query: URLSearchParams) {
   const question = String(query)
   useEffect(() => {
     const left = new AbortController()
-    const counts = new Map<string, number>()
-    const subscriptions = new Set<string>()
+    let sum = NO_LETTERS
     const countFrom = async (step?: RedriveStep): Promise<void> => {
       const next = goingOn(new URLSearchParams(question), step)
       const { data, problem } = await get<RedrivePlan>(`${path}?${next}`, left.signal)
       if (left.signal.aborted) return
       if (data === undefined) return setState({ problem })
-      for (const { name, letters } of data.topics)
-        counts.set(name, (counts.get(name) ?? 0) + letters)
-      for (const name of data.subscriptions) subscriptions.add(name)
-      const topics = [...counts].map(([name, letters]) => ({ name, letters }))
-      setState({ plan: { ...data, topics, subscriptions: [...subscriptions] } })
+      sum = addCounts(sum, data)
+      setState({ plan: { ...data, ...sum } })
       if (data.left > 0) void countFrom(data)
     }
     void countFrom()
@@ -105,7 +112,12 @@ function usePlan(path: string, query: URLSearchParams) {
 }
 
 function Confirmation({ topic, plan }: { readonly topic: string; readonly plan: RedrivePlan }) {
-  if (plan.topics.length === 0) return <p>There are no dead letters among these records.</p>
+  const skipped = plan.sentBefore > 0 && (
+    <p>Sent back before, and not sent again: {formatCount(plan.sentBefore, 'letter')}.</p>
+  )
+  if (plan.topics.length === 0) {
+    return skipped || <p>There are no dead letters among these records.</p>
+  }
   return (
     <>
       <p class="warning">
@@ -133,7 +145,11 @@ function Confirmation({ topic, plan }: { readonly topic: string; readonly plan: 
           { head: 'Records', isNumber: true, cell: ({ letters }) => count(letters) },
         ]}
       />
-      <p class="dim">The letters stay in {topic}, so a second redrive would send them again.</p>
+      {skipped}
+      <p class="dim">
+        The letters stay in {topic}, but no redrive sends them again. If you stop this one, the next
+        goes on from there.
+      </p>
     </>
   )
 }
@@ -144,13 +160,16 @@ interface OutcomeProps {
   readonly total: number
 }
 
-function Outcome({ topic, done: { sent, failed }, total }: OutcomeProps) {
+function Outcome({ topic, done: { sent, failed, step }, total }: OutcomeProps) {
+  const others = step?.left === 0 ? total - sent - failed.length : 0
   return (
     <>
       <progress aria-label="Records sent" max={total} value={sent + failed.length} />
       <p role="status">
         Sent {count(sent)} of {formatCount(total, 'record')}
         {failed.length > 0 && `; ${count(failed.length)} failed`}.
+        {others > 0 &&
+          ` Another redrive has sent ${count(others)} meanwhile, or they were deleted.`}
       </p>
       {failed.length > 0 && (
         <Table
