@@ -32,7 +32,7 @@ export class RecordSchemas {
   toJson(id: number, bytes: Buffer, subject: string): string | { problem: string } | undefined {
     const schema = this.#stored.firstWithId(id, this.#stored.contextWithId(id, subject))
     try {
-      return schema && this.#parse(schema).toJson(bytes.subarray(DATA_START))
+      return schema && this.#parse(schema).toJson(bytes.subarray(DATA_START), 'sparse')
     } catch (error) {
       return { problem: errorText(error) }
     }

@@ -23,7 +23,7 @@ export async function analysisData(request: ConsoleRequest): Promise<TopicAnalys
     return await analyzeTopic(client, name, {
       limits: SAMPLE,
       maxValueBytes: MIB,
-      toJson: decodingFor(request, name),
+      toJson: decodingFor({ ...request, decoder: request.decoder.sparse }, name),
       maySeeSizes: maySeeSizes(user),
       onRead({ bytes }) {
         if (hasLeft) throw new HttpError(400, 'the visitor has left')

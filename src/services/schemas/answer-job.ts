@@ -2,7 +2,12 @@ import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../base/error-text.ts'
 import { isJson } from '../../base/json/is-json.ts'
 import { checkRecords } from './check-records.ts'
-import { InvalidSchema, type JsonForm, type ParsedSchema } from './formats/format.ts'
+import {
+  type DecodedForm,
+  InvalidSchema,
+  type JsonForm,
+  type ParsedSchema,
+} from './formats/format.ts'
 import { protoTokens } from './formats/proto-text.ts'
 import { incompatibilities } from './levels.ts'
 import { SchemaParser } from './parse-schema.ts'
@@ -120,7 +125,7 @@ function decoded({ source, data, lengths, form }: JobInput<'decode'>): JobResult
   return texts
 }
 
-function jsonOf(schema: ParsedSchema, bytes: Buffer, form?: JsonForm): string | undefined {
+function jsonOf(schema: ParsedSchema, bytes: Buffer, form?: DecodedForm): string | undefined {
   try {
     const json = schema.toJson(bytes, form)
     // The text is embedded in responses as it is, and a JSON Schema record may be invalid JSON.

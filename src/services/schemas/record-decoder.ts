@@ -1,4 +1,4 @@
-import { InvalidSchema, type JsonForm } from './formats/format.ts'
+import { type DecodedForm, InvalidSchema } from './formats/format.ts'
 import { RecordBatches } from './record-batches.ts'
 import { RegistryError } from './registry-error.ts'
 import type { StoredSchema } from './schema.ts'
@@ -10,7 +10,7 @@ import type { SubjectRights } from './subject-rights.ts'
 import { DATA_START, schemaIdOf } from './wire-format.ts'
 
 export interface DecoderOptions {
-  readonly form?: JsonForm
+  readonly form?: DecodedForm
   /**
    * If true, `toJson` rejects while the schemas cannot be read, the workers are busy or the record
    * is skipped, so that a good record is not taken for a bad one.
@@ -37,10 +37,11 @@ type Result = string | undefined | Error
 export class RecordDecoder {
   readonly #cache: SchemaCache
   readonly #isStrict: boolean
-  readonly #form: JsonForm | undefined
+  readonly #form: DecodedForm | undefined
   readonly #workers: SchemaWorkers
   readonly #batches: RecordBatches<Buffer, Result>
   readonly #skipped: SkippedRecords
+  #sparse: RecordDecoder | undefined
 
   constructor(cache: SchemaCache, workers: SchemaWorkers, { form, isStrict }: DecoderOptions) {
     this.#cache = cache
@@ -49,6 +50,13 @@ export class RecordDecoder {
     this.#isStrict = isStrict ?? false
     this.#skipped = new SkippedRecords(cache.clock)
     this.#batches = new RecordBatches(cache.clock, (...job) => this.#decode(...job))
+  }
+
+  /** A decoder like this one for the form `sparse`, whose fields all take up bytes. */
+  get sparse(): RecordDecoder {
+    const options = { form: 'sparse', isStrict: this.#isStrict } as const
+    this.#sparse ??= new RecordDecoder(this.#cache, this.#workers, options)
+    return this.#sparse
   }
 
   /**

@@ -1,7 +1,7 @@
 // What a worker for schemas is asked, and what it answers. All of it is plain data.
 
 import type { CheckedRecords, RecordsToCheck } from './check-records.ts'
-import type { JsonForm, RecordType } from './formats/format.ts'
+import type { DecodedForm, JsonForm, RecordType } from './formats/format.ts'
 import type { CompatibilityLevel } from './levels.ts'
 import type { Fingerprints } from './schema.ts'
 import type { SchemaSource } from './schema-source.ts'
@@ -63,7 +63,7 @@ interface Jobs {
       readonly source: SchemaSource
       readonly data: Uint8Array
       readonly lengths: readonly number[]
-      readonly form?: JsonForm | undefined
+      readonly form?: DecodedForm | undefined
     }
     result: readonly (string | undefined)[]
   }

@@ -43,7 +43,7 @@ export const analyze: Command = {
       throw new UsageError(`--sample must be at most ${MAX_SAMPLE_RECORDS}`)
     }
     const schemas = new SharedSchemas(client, startWorker)
-    const decoder = schemas.decoder()
+    const decoder = schemas.decoder().sparse
     const progress = new ProgressLine(terminal, world.clock)
     let read = 0
     try {

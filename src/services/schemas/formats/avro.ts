@@ -8,6 +8,7 @@ import { avroText } from './avro-text.ts'
 import { type AvroType, isPrimitive, typeName } from './avro-types.ts'
 import { avroMismatch } from './avro-validation.ts'
 import {
+  type DecodedForm,
   InvalidSchema,
   type JsonForm,
   type ParsedSchema,
@@ -68,8 +69,8 @@ export class AvroSchema implements ParsedSchema {
       : ['TYPE_MISMATCH: the earlier schema is not an Avro schema']
   }
 
-  toJson(data: Buffer, form?: JsonForm): string {
-    return avroToJson(this.type, data, form)
+  toJson(data: Buffer, form?: DecodedForm): string {
+    return avroToJson(this.type, data, form === 'sparse' ? 'plain' : form)
   }
 
   fromJson(json: string, _messageName?: string, form?: JsonForm): Buffer {

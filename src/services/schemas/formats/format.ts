@@ -22,6 +22,8 @@ export interface ReferencedSchema {
  * encoding and the JSON mapping of Protobuf, as clients of the REST Proxy expect.
  */
 export type JsonForm = 'plain' | 'standard'
+/** `sparse` is `plain` without the Protobuf fields that the bytes leave out, such as a 0. */
+export type DecodedForm = JsonForm | 'sparse'
 
 export interface ParsedSchema {
   /** The text that is stored and served. It is equal for schemas that differ only in layout. */
@@ -40,7 +42,7 @@ export interface ParsedSchema {
    * Converts data in Confluent's wire format, behind the id of the schema, to JSON. Throws an
    * `Error` if it does not fit the schema.
    */
-  toJson(data: Buffer, form?: JsonForm): string
+  toJson(data: Buffer, form?: DecodedForm): string
   /**
    * The inverse of `toJson`. `messageName` chooses among the messages of a Protobuf file. Throws an
    * `Error` that names the field and the cause if the value does not fit the schema.

@@ -1,4 +1,5 @@
 import { fromBinary, toJsonString } from '@bufbuild/protobuf'
+import type { DecodedForm } from './format.ts'
 import { byNumber, camelCase, type Field, type Message, mapOf } from './proto-file.ts'
 import { shortestFloat, textOf } from './proto-literals.ts'
 import {
@@ -16,49 +17,46 @@ import { AS_JSON, AS_STRING, WRAPPER } from './protobuf-json-types.ts'
 const MAX_JSON = 64 * 2 ** 20
 
 /**
- * Writes the fields that are set under the names that the file gives them. Integers of 64 bits are
- * strings, bytes are base64, and enums are names. Well-known types are messages like any other.
+ * Writes a message as JSON. Integers of 64 bits are strings, bytes are base64, and enums are names.
+ * `standard` is the JSON mapping of proto3, in which only `Any` is a message like any other. The
+ * other forms have the names that the file gives the fields, and no special well-known types.
  */
-export function jsonOf(values: Values): string {
-  const writer = new JsonWriter()
-  writer.message(values)
+export function jsonOf(type: Message, values: Values, form: DecodedForm = 'plain'): string {
+  const writer = new JsonWriter(form)
+  writer.message(type, values)
   return writer.text
 }
 
 /**
- * The JSON mapping of proto3, with the default values of fields without presence. Only `Any` is a
- * message like any other.
+ * Whether a consumer reads a value for a field that the bytes lack: an empty list or map, or the
+ * zero of a field without presence. Optional fields, those of a oneof and messages are absent then.
  */
-export function standardJsonOf(type: Message, values: Values): string {
-  const writer = new JsonWriter(true)
-  writer.standardMessage(type, values)
-  return writer.text
+export function isAlwaysThere({ label, hasPresence }: Field): boolean {
+  return label === 'repeated' || hasPresence === false
 }
 
 class JsonWriter {
   text = ''
-  readonly #isStandard: boolean
+  readonly #form: DecodedForm
 
-  constructor(isStandard = false) {
-    this.#isStandard = isStandard
+  constructor(form: DecodedForm) {
+    this.#form = form
   }
 
-  message(values: Values): void {
-    this.#fields(fieldsToWrite(values))
-  }
-
-  standardMessage(type: Message, values: Values): void {
+  message(type: Message, values: Values): void {
     const { fullName, fields } = type
-    const wellKnown = AS_STRING.get(fullName)?.[0] ?? AS_JSON.get(fullName)
-    const wrapped = WRAPPER.test(fullName) ? fields[0] : undefined
+    const isStandard = this.#form === 'standard'
+    const wellKnown = isStandard && (AS_STRING.get(fullName)?.[0] ?? AS_JSON.get(fullName))
+    const wrapped = isStandard && WRAPPER.test(fullName) && fields[0]
     if (wellKnown)
       this.#write(toJsonString(wellKnown, fromBinary(wellKnown, encodeMessage(values))))
     else if (wrapped) this.#value(wrapped, values.get(wrapped)?.[0])
+    // An empty `Struct` stays `{}`, since `{"fields":{}}` would be read back as one with a member.
+    else if (this.#form === 'sparse' || AS_JSON.has(fullName)) this.#fields(fieldsToWrite(values))
     else {
       const all = new Map(fieldsToWrite(values))
       for (const field of membersOf(type).byNumber.values()) {
-        const isAlways = field.label === 'repeated' || field.hasPresence === false
-        if (isAlways && !all.has(field)) all.set(field, [])
+        if (isAlwaysThere(field) && !all.has(field)) all.set(field, [])
       }
       this.#fields([...all].sort(([left], [right]) => byNumber(left, right)))
     }
@@ -66,7 +64,8 @@ class JsonWriter {
 
   #fields(fields: readonly (readonly [Field, readonly Value[]])[]): void {
     this.#items('{}', fields, ([field, list]) => {
-      const name = this.#isStandard ? (field.jsonName ?? camelCase(field.name)) : field.name
+      const name =
+        this.#form === 'standard' ? (field.jsonName ?? camelCase(field.name)) : field.name
       this.#write(`${JSON.stringify(field.fullName ? `[${field.fullName}]` : name)}:`)
       const map = mapOf(field)
       if (map !== undefined) this.#map(map.key, map.value, list)
@@ -91,8 +90,7 @@ class JsonWriter {
   #value(field: Field, value: Value = zeroOf(field)): void {
     const { type } = field
     if (!(value instanceof Map)) this.#write(scalarJson(field, value))
-    else if (this.#isStandard && type?.kind === 'message') this.standardMessage(type, value)
-    else this.message(value)
+    else if (type?.kind === 'message') this.message(type, value)
   }
 
   #items<Item>(brackets: string, items: readonly Item[], write: (item: Item) => void): void {

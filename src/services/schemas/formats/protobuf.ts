@@ -1,4 +1,4 @@
-import type { JsonForm, ParsedSchema, RecordType, SchemaFormat } from './format.ts'
+import type { DecodedForm, ParsedSchema, RecordType, SchemaFormat } from './format.ts'
 import { MismatchError, mismatchAt, type SchemaMismatch, type StepCounter } from './mismatch.ts'
 import { type CompiledFile, compile, withoutByteOrderMark } from './proto-compiler.ts'
 import { descriptorOf } from './proto-descriptor-writer.ts'
@@ -9,7 +9,7 @@ import { problemsReading } from './protobuf-compatibility.ts'
 import { valuesOfJson } from './protobuf-from-json.ts'
 import { indexedMessages, indexesOf, readIndexes } from './protobuf-indexes.ts'
 import { protobufSample } from './protobuf-sample.ts'
-import { jsonOf, standardJsonOf } from './protobuf-to-json.ts'
+import { jsonOf } from './protobuf-to-json.ts'
 import { protobufMismatch } from './protobuf-validation.ts'
 
 /**
@@ -55,10 +55,9 @@ class ProtobufSchema implements ParsedSchema {
     return problemsReading(this.#compiled.file, writer.#compiled.file)
   }
 
-  toJson(data: Buffer, form?: JsonForm): string {
+  toJson(data: Buffer, form?: DecodedForm): string {
     const [type, bytes] = readIndexes(this.#compiled, data)
-    const values = decodeMessage(type, bytes, this.#compiled.symbols)
-    return form === 'standard' ? standardJsonOf(type, values) : jsonOf(values)
+    return jsonOf(type, decodeMessage(type, bytes, this.#compiled.symbols), form)
   }
 
   fromJson(json: string, messageName?: string): Buffer {

@@ -9,7 +9,12 @@ import {
 } from '../../schemas/formats/proto-wire.ts'
 import { readIndexes } from '../../schemas/formats/protobuf-indexes.ts'
 import { AS_JSON, WRAPPER } from '../../schemas/formats/protobuf-json-types.ts'
-import { scalarJson, standardJsonOf, zeroOf } from '../../schemas/formats/protobuf-to-json.ts'
+import {
+  isAlwaysThere,
+  jsonOf,
+  scalarJson,
+  zeroOf,
+} from '../../schemas/formats/protobuf-to-json.ts'
 import { type DataType, TypeBudget, type ValueSchema } from './data-type.ts'
 import { blobText, timestampText } from './scalar-texts.ts'
 
@@ -92,7 +97,7 @@ function messageJson(message: Message, values: Values): string {
     })
     return `"${timestampText(seconds * 1_000_000n + nanos / 1_000n, 6, 'Z')}"`
   }
-  if (AS_JSON.has(message.fullName)) return standardJsonOf(message, values)
+  if (AS_JSON.has(message.fullName)) return jsonOf(message, values, 'standard')
   const wrapped = wrappedOf(message)
   if (wrapped !== undefined) return valueJson(wrapped, values.get(wrapped)?.[0])
   const member = (field: Field) =>
@@ -112,7 +117,7 @@ function fieldJson(field: Field, list: readonly Value[]): string {
     return `{${joined(byKey, ([key, item]) => `${JSON.stringify(key)}:${valueJson(map.value, item)}`)}}`
   }
   if (field.label === 'repeated') return `[${joined(list, (item) => valueJson(field, item))}]`
-  return list.length === 0 && field.hasPresence !== false ? 'null' : valueJson(field, list[0])
+  return list.length === 0 && !isAlwaysThere(field) ? 'null' : valueJson(field, list[0])
 }
 
 function valueJson(field: Field, value: Value = zeroOf(field)): string {

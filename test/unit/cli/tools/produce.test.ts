@@ -260,6 +260,13 @@ describe('ottla produce --schema', () => {
     expect(await all(schemaType, '-f %v{hex}')).toBe(id.toString(16).padStart(10, '0') + hex)
   })
 
+  it('decodes the fields of Protobuf that have their default values', async () => {
+    const schema = 'syntax = "proto3"; message M { int32 qty = 1; optional bool paid = 2; }'
+    await register('zeros-value', 1, { schemaType: 'PROTOBUF', schema })
+    await told('produce zeros --schema zeros-value', '{"qty":0}')
+    expect(await all('zeros', '--decode -f %v')).toBe('{"qty":0}')
+  })
+
   it('names the line and the field that does not fit, and a subject that is not there', async () => {
     await register('strict-value', 1, { schema: avro })
     const { stderr } = await ottla('produce strict --schema strict-value', {

@@ -148,11 +148,13 @@ describe('ottla topic analyze', () => {
   }, async () => {
     await create('proto')
     const schema = `syntax = "proto3"; enum State { NONE = 0; PAYMENT_HAS_BEEN_RECEIVED = 1; }
-      message Order { int64 id = 1; State state = 2; string zip = 3; bytes token = 4; }`
+      message Order { int64 id = 1; State state = 2; string zip = 3; bytes token = 4;
+        int32 unused = 5; }`
     const token = Buffer.alloc(60, 200).toString('base64')
     const value = { id: 1e12, state: 1, zip: '1234567890'.repeat(3), token }
     await broker.produce('proto', [{ value }], { valueSchema: { type: 'PROTOBUF', schema } })
     const fields = fieldsOf(await analysisOf('proto'))
+    expect(fields).not.toHaveProperty('unused')
     for (const [name, bytes] of Object.entries({ id: 7, state: 2, zip: 32, token: 62 })) {
       expect(Math.abs(fields[name].bytes - bytes), name).toBeLessThanOrEqual(2)
     }

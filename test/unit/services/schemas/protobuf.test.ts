@@ -275,7 +275,26 @@ describe('Protobuf records', () => {
     }
     enum Size { SMALL = 0; LARGE = 1; }`),
   )
-  const again = (json: string) => schema.toJson(schema.fromJson(json) ?? Buffer.alloc(0))
+  const again = (json: string) => schema.toJson(schema.fromJson(json), 'sparse')
+
+  it('show the values that the bytes leave out, unless their fields have presence', () => {
+    expect(schema.toJson(Buffer.of(0))).toBe(
+      '{"order_id":"0","paid":false,"size":"SMALL","lines":[],"weight":0,"flags":{}}',
+    )
+    const nested = parse(
+      proto3(`import "google/protobuf/struct.proto"; import "google/protobuf/wrappers.proto";
+        message M { optional int32 maybe = 1; map<string, Line> lines = 2;
+          google.protobuf.BoolValue flag = 3; google.protobuf.Struct more = 4;
+          message Line { string sku = 1; } }`),
+    )
+    const bytes = nested.fromJson('{"lines":{"a":{}},"flag":false,"more":{}}')
+    const shown = nested.toJson(bytes)
+    expect(shown).toBe('{"lines":{"a":{"sku":""}},"flag":{"value":false},"more":{}}')
+    expect(nested.fromJson(shown)).toEqual(bytes)
+    expect(parse('message M { optional int32 n = 1 [default = 5]; }').toJson(Buffer.of(0))).toBe(
+      '{}',
+    )
+  })
 
   it.each([
     ['{"orderId":18446744073709551615}', '{"order_id":"18446744073709551615"}'],
@@ -365,7 +384,7 @@ describe('the limits of Protobuf', () => {
     tags: 'system',
   }, () => {
     const wide = parse(proto3(`message M { ${many(10_000, (at) => `bool f${at} = ${at + 1};`)} }`))
-    expect(wide.toJson(Buffer.of(0, 16, 1))).toBe('{"f1":true}')
+    expect(wide.toJson(Buffer.of(0, 16, 1), 'sparse')).toBe('{"f1":true}')
     const chain = (last: string) => {
       const links = many(5_000, (at) => `message C${at} { C${at + 1} a = 1; C${at + 1} b = 2; }`)
       return parse(proto3('message M { C0 a = 1; }'), {

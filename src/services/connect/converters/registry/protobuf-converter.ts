@@ -11,7 +11,7 @@ import {
 } from '../../../schemas/formats/proto-wire.ts'
 import { readIndexes } from '../../../schemas/formats/protobuf-indexes.ts'
 import { AS_JSON, WRAPPER } from '../../../schemas/formats/protobuf-json-types.ts'
-import { jsonOf, standardJsonOf, zeroOf } from '../../../schemas/formats/protobuf-to-json.ts'
+import { isAlwaysThere, jsonOf, zeroOf } from '../../../schemas/formats/protobuf-to-json.ts'
 import { unscaledBytes } from '../../data/decimals.ts'
 import {
   DATE,
@@ -83,7 +83,9 @@ class Translation {
     const [wrapped] = WRAPPER.test(message.fullName) ? message.fields : []
     if (wrapped !== undefined) return this.#field(wrapped)
     // A recursive message becomes JSON text, since a Connect schema cannot contain itself.
-    if (this.#outer.has(message)) return { schema: JSON_TEXT, read: jsonOf }
+    if (this.#outer.has(message)) {
+      return { schema: JSON_TEXT, read: (values) => jsonOf(message, values) }
+    }
     this.#outer.add(message)
     const all = [...membersOf(message).byNumber.values()]
     const nullFlags = new Map(all.map((field) => [paramIn(field, NULL_OF), field]))
@@ -132,7 +134,7 @@ class Translation {
         read: (values) => values.get(field)?.map(read) ?? [],
       }
     }
-    const isOptional = field.hasPresence !== false
+    const isOptional = !isAlwaysThere(field)
     return {
       schema: { ...schema, isOptional: isOptional || schema.isOptional },
       read(values) {
@@ -262,7 +264,7 @@ function wellKnown(message: Message, onCut: () => void): TypedReader<Values> | u
       }
     default:
       if (!AS_JSON.has(message.fullName)) return undefined
-      return { schema: JSON_TEXT, read: (values) => standardJsonOf(message, values) }
+      return { schema: JSON_TEXT, read: (values) => jsonOf(message, values, 'standard') }
   }
 }
 

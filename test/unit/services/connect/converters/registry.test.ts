@@ -248,7 +248,7 @@ describe('converters for sinks', () => {
       "at":"1970-01-01T00:00:01.000002Z","parts":[{"text":"x"}]}`
     const bytes = await framed('proto', 'PROTOBUF', schema, json)
     expect(textOf(await (await open('ProtobufConverter')).fromBytes('t', bytes))).toBe(
-      '{"big":18446744073709551615,"maybe":null,"text":"","kind":"ONE","counts":{"a":-9007199254740993},"at":1000002,"parts":["{\\"text\\":\\"x\\"}"]}',
+      '{"big":18446744073709551615,"maybe":null,"text":"","kind":"ONE","counts":{"a":-9007199254740993},"at":1000002,"parts":["{\\"big\\":\\"0\\",\\"text\\":\\"x\\",\\"kind\\":\\"NONE\\",\\"counts\\":{},\\"parts\\":[]}"]}',
     )
   })
 
