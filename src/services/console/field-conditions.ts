@@ -3,14 +3,14 @@ import {
   exactText,
   isExactObject,
   isList,
-  MAX_NUMBER_LENGTH,
   member,
 } from '../../base/json/exact-json.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { Field } from './decoders.ts'
 import type { DecodedRecord } from './decoding.ts'
+import { equalityTo, orderTo } from './field-comparison.ts'
 import { jsonIn } from './json-text.ts'
-import { type Match, matchFor } from './text-match.ts'
+import { type Match, matchFor, trimmed } from './text-match.ts'
 
 export type Condition = (fields: RecordFields) => boolean
 
@@ -20,55 +20,67 @@ type Part = 'key' | 'value'
 interface Found {
   readonly texts: readonly string[]
   /** Other ways in which the page or the bytes spell these texts. They have no order. */
-  readonly spellings: readonly string[]
+  readonly spellings: () => readonly string[]
 }
 
-type Test = (found: Found, wanted: string, match: Match) => boolean
+/** Makes the test of an operator for the value of a filter. `field` is for its messages. */
+type TestMaker = (field: string, value: string) => (found: Found) => boolean
 
 const ordered =
-  (isWanted: (order: number) => boolean): Test =>
-  ({ texts }, wanted) =>
-    texts.some((text) => isWanted(compare(text, wanted)))
-const equals: Test = ({ texts, spellings }, wanted) =>
-  texts.some((text) => compare(text, wanted) === 0) || spellings.includes(wanted)
+  (isWanted: (order: number) => boolean): TestMaker =>
+  (field, value) => {
+    const orderOf = orderTo(field, value)
+    return ({ texts }) => texts.some((text) => isWanted(orderOf(text)))
+  }
+const equal =
+  (isWanted: boolean): TestMaker =>
+  (field, value) => {
+    const isEqual = equalityTo(field, value)
+    const wanted = trimmed(value)
+    const isSpelling = (text: string) => text === value || text === wanted
+    return ({ texts, spellings }) =>
+      (texts.some(isEqual) || spellings().some(isSpelling)) === isWanted
+  }
+const containing: TestMaker = (_, value) => {
+  const match = matchFor(value)
+  return ({ texts, spellings }) => texts.some(match) || spellings().some(match)
+}
 
-const TESTS: ReadonlyMap<string, Test> = new Map<string, Test>([
-  ['eq', equals],
-  ['ne', (...all) => !equals(...all)],
+const TESTS: ReadonlyMap<string, TestMaker> = new Map<string, TestMaker>([
+  ['eq', equal(true)],
+  ['ne', equal(false)],
   ['gt', ordered((order) => order > 0)],
   ['ge', ordered((order) => order >= 0)],
   ['lt', ordered((order) => order < 0)],
   ['le', ordered((order) => order <= 0)],
-  ['has', ({ texts, spellings }, _, match) => texts.some(match) || spellings.some(match)],
-  ['set', ({ texts }) => texts.length > 0],
-  ['unset', ({ texts }) => texts.length === 0],
+  ['has', containing],
+  ['set', () => (found) => found.texts.length > 0],
+  ['unset', () => (found) => found.texts.length === 0],
 ])
 
-const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
-const INTEGER = /^-?\d+$/
 const MAX_FIELD_LENGTH = 1_000
 
 /**
  * `field` is `key`, `value`, `headers.NAME`, or a path into the JSON of one of the first two, such
  * as `value.items.0.sku`. `value.` may be left out. Throws `HttpError`.
  */
-export function conditionOf(field: string, operator: string, wanted: string): Condition {
-  const test = TESTS.get(operator)
-  if (test === undefined) {
+export function conditionOf(field: string, operator: string, value: string): Condition {
+  const testFor = TESTS.get(operator)
+  if (testFor === undefined) {
     throw new HttpError(400, `"${operator}" is none of ${[...TESTS.keys()].join(', ')}`)
   }
   if (field === '' || field.length > MAX_FIELD_LENGTH) {
     throw new HttpError(400, `the name of a field has 1 to ${MAX_FIELD_LENGTH} characters`)
   }
-  const match = matchFor(wanted)
+  const test = testFor(field, value)
   const [, header] = /^headers\.(.+)$/s.exec(field) ?? []
-  if (header !== undefined) return (fields) => test(fields.headers(header), wanted, match)
+  if (header !== undefined) return (fields) => test(fields.headers(header))
   const [, part = 'value', path = ''] = /^(key|value)(?:\.(.+))?$/s.exec(field) ?? [
     '',
     'value',
     field,
   ]
-  return (fields) => test(fields.at(part === 'key' ? 'key' : 'value', path), wanted, match)
+  return (fields) => test(fields.at(part === 'key' ? 'key' : 'value', path))
 }
 
 /** The texts in a record. Its JSON is parsed once, when a condition needs it. */
@@ -93,18 +105,18 @@ export class RecordFields {
 
   headers(name: string): Found {
     const fields = this.#record.headers.flatMap((each) => (each.name === name && each.value) || [])
-    return { texts: fields.flatMap(wholeTexts), spellings: fields.flatMap(headerSpellings) }
+    return { texts: fields.flatMap(wholeTexts), spellings: () => fields.flatMap(headerSpellings) }
   }
 
   /** Returns what is at a path in the key or the value. Null counts as missing. */
   at(part: Part, path: string): Found {
     const field = this.#record[part]
-    if (field === null) return { texts: [], spellings: [] }
-    if (path === '') return { texts: wholeTexts(field), spellings: spellingsOf(field) }
+    if (field === null) return { texts: [], spellings: () => [] }
+    if (path === '') return { texts: wholeTexts(field), spellings: () => spellingsOf(field) }
     // JSON with one byte that is no UTF-8 is shown with dots, and still has members.
     this.#json[part] ??= (field.form === 'dots' ? spellingsOf(field) : [field.text]).map(jsonIn)
     const texts = this.#json[part].flatMap((json) => textsAt(json, path))
-    return { texts, spellings: texts.flatMap(escapedForms) }
+    return { texts, spellings: () => texts.flatMap(escapedForms) }
   }
 }
 
@@ -145,15 +157,4 @@ function textsAt(json: ExactJson | undefined, path: string): readonly string[] {
   if (!isExactObject(json)) return []
   const whole = member(json, path)
   return whole === undefined ? textsAt(member(json, first), rest) : textsAt(whole, '')
-}
-
-/** Compares numbers as numbers, whole ones with all digits; a number and a text give NaN. */
-function compare(text: string, wanted: string): number {
-  const isNumber = (each: string) => each.length <= MAX_NUMBER_LENGTH && NUMBER.test(each)
-  // Equal texts are always equal, even a hash such as 123e456, which as a number is infinite.
-  if (text === wanted) return 0
-  if (!isNumber(wanted)) return text < wanted ? -1 : 1
-  if (!isNumber(text)) return Number.NaN
-  const isWhole = INTEGER.test(text) && INTEGER.test(wanted)
-  return isWhole ? Number(BigInt(text) - BigInt(wanted)) : Number(text) - Number(wanted)
 }

@@ -18,6 +18,7 @@ export interface RecordPage {
   readonly records: readonly ReceivedRecord[]
   /** What remains of the ranges behind the page. */
   readonly rest: readonly OffsetRange[]
+  /** The number of records that were read, without those in `rest`. */
   readonly scanned: number
   /** The unreadable batches between the records of the page, or at its ends. */
   readonly unreadable: readonly UnreadableBatch[]
@@ -44,6 +45,8 @@ interface PartitionScan {
   range: OffsetRange
   /** The matching records that are not on the page yet, in the order of reading. */
   readonly found: ReceivedRecord[]
+  /** The offsets of all records in the latest window, from which `found` comes. */
+  offsets: readonly number[]
 }
 
 /**
@@ -57,7 +60,7 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
   const isBackwards = direction === 'newest first'
   const endMs = clock.monotonicMs() + SEARCH_MS
   const scans = ranges.map(
-    (range): PartitionScan => ({ partition: range.partition, range, found: [] }),
+    (range): PartitionScan => ({ partition: range.partition, range, found: [], offsets: [] }),
   )
   const byPartition = new Map(scans.map((scan) => [scan.partition, scan]))
   const records: ReceivedRecord[] = []
@@ -76,7 +79,10 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
       const beganMs = clock.monotonicMs()
       const windows = unknown.map((scan) => takeWindow(scan, size, isBackwards))
       const read = await readRanges(client, topic, windows, select, onUnreadable)
-      scanned += read.scanned
+      for (const scan of unknown) {
+        scan.offsets = read.offsets.get(scan.partition) ?? []
+        scanned += scan.offsets.length
+      }
       for (const record of isBackwards ? read.matching.reverse() : read.matching) {
         byPartition.get(record.partition)?.found.push(record)
       }
@@ -91,6 +97,11 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
     }
   }
   const rest = scans.map((scan) => restOf(scan, isBackwards))
+  // The next page reads these again, and would count them a second time.
+  for (const { partition, start, end } of rest) {
+    const { offsets = [] } = byPartition.get(partition) ?? {}
+    scanned -= offsets.filter((offset) => offset >= start && offset < end).length
+  }
   const isPassed = (batch: UnreadableBatch) =>
     ranges.some((range) => overlaps(batch, range)) && !rest.some((range) => isWithin(batch, range))
   return { records, scanned, rest, unreadable: [...unreadable.values()].filter(isPassed) }
@@ -143,14 +154,14 @@ function restOf({ range, found }: PartitionScan, isBackwards: boolean): OffsetRa
   return isBackwards ? { ...range, end: unshown.offset + 1 } : { ...range, start: unshown.offset }
 }
 
-/** Returns the matching records of these ranges, those of each partition in order. */
+/** Returns the matching records of these ranges in order, and the offsets of all by partition. */
 async function readRanges(
   client: KafkaClient,
   topic: string,
   ranges: readonly OffsetRange[],
   select: Selection,
   onUnreadable: (batch: UnreadableBatch) => void,
-): Promise<{ matching: ReceivedRecord[]; scanned: number; bytes: number }> {
+): Promise<{ matching: ReceivedRecord[]; offsets: Map<number, number[]>; bytes: number }> {
   const longest = ranges.reduce((most, { start, end }) => Math.max(most, end - start), -Infinity)
   const partitionMaxBytes = Math.min(longest * FETCHED_BYTES_PER_RECORD, MAX_FETCHED_BYTES)
   const reader = new Reader(client, {
@@ -169,13 +180,15 @@ async function readRanges(
     })),
   )
   const matching: ReceivedRecord[] = []
-  let scanned = 0
+  const offsets = new Map(ranges.map(({ partition }): [number, number[]] => [partition, []]))
   let bytes = 0
   while (!reader.isAtEnd) {
     const records = await reader.next(WAIT_MS)
-    scanned += records.length
-    for (const { value } of records) bytes += value?.length ?? 0
+    for (const { partition, offset, value } of records) {
+      offsets.get(partition)?.push(offset)
+      bytes += value?.length ?? 0
+    }
     pushAll(matching, await select(records))
   }
-  return { matching, scanned, bytes }
+  return { matching, offsets, bytes }
 }

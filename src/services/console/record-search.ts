@@ -4,7 +4,7 @@ import { HttpError } from '../../http/http-error.ts'
 import { decodersIn } from './decoders.ts'
 import { decodedInTurns, type ToJson } from './decoding.ts'
 import { type Condition, conditionOf, RecordFields } from './field-conditions.ts'
-import { matchFor } from './text-match.ts'
+import { matchFor, trimmed } from './text-match.ts'
 
 /** Resolves to those of the records that are wanted, in their order. */
 export type Selection = (records: readonly ReceivedRecord[]) => Promise<readonly ReceivedRecord[]>
@@ -25,7 +25,7 @@ export function selectionOf(query: URLSearchParams, toJson: ToJson, clock: Clock
   const wanted = query.get('search') ?? ''
   const match = matchFor(wanted)
   // Only a whole name counts, or "error" would find every dead letter by its `__dlq.errors.topic`.
-  const name = wanted.toLowerCase()
+  const name = trimmed(wanted).toLowerCase()
   if (wanted !== '')
     conditions.unshift((fields) => fields.contains(match) || fields.hasHeader(name))
   if (conditions.length === 0) return async (records) => records
