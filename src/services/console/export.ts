@@ -14,6 +14,7 @@ import { isEmpty } from './record-pages.ts'
 import { recordsAt, scan } from './record-scan.ts'
 import { type Selection, selectionOf } from './record-search.ts'
 import { authorize, type ConsoleRequest, Download, quotaOf, strictDecodingFor } from './request.ts'
+import { ofShownTopic } from './same-topic.ts'
 import { sizeOf } from './sending.ts'
 
 interface Format {
@@ -27,8 +28,16 @@ const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
   ['csv', { type: 'text/csv; charset=utf-8', head: CSV_HEAD, line: csvRow }],
 ])
 
+interface Plan {
+  readonly ranges: readonly OffsetRange[]
+  readonly select: Selection
+}
+
 /** An export is limited by offsets, which are known in advance, so that it is never cut short. */
 const MAX_OFFSETS = 10_000_000
+/** The records of an export are counted in advance only within these limits. */
+const MAX_COUNTED_OFFSETS = 50_000
+const MAX_COUNTING_MS = 1_000
 const PART_CHARACTERS = 256 * 1024
 const MIN_PAUSE_MS = 100
 const MAX_EXPORTS = 8
@@ -41,8 +50,23 @@ export function newExportSlots(): Slots {
 
 /** Checks an export in advance, since a browser does not explain why a download was refused. */
 export async function exportSize(request: ConsoleRequest): Promise<ExportSize> {
-  const { ranges } = await planOf(request)
-  return { offsets: offsetsIn(ranges) }
+  const plan = await planOf(request)
+  const offsets = offsetsIn(plan.ranges)
+  const isCounted = request.query.get('count') === 'true' && offsets <= MAX_COUNTED_OFFSETS
+  const records = isCounted ? await countRecords(request, plan) : undefined
+  return records === undefined ? { offsets } : { offsets, records }
+}
+
+/** Counts the records that an export would have. Resolves to undefined if that takes long. */
+async function countRecords({ client, name }: ConsoleRequest, { ranges, select }: Plan) {
+  const { clock } = client.world
+  const endMs = clock.monotonicMs() + MAX_COUNTING_MS
+  let count = 0
+  for await (const { records } of scan(client, name, ranges)) {
+    if (clock.monotonicMs() > endMs) return undefined
+    count += (await select(records)).length
+  }
+  return count
 }
 
 /**
@@ -53,21 +77,23 @@ export async function exportRecords(request: ConsoleRequest): Promise<Download> 
   const ending = request.query.get('format') ?? 'jsonl'
   const format = FORMATS.get(ending)
   if (format === undefined) throw new HttpError(400, `the format is jsonl or csv, not "${ending}"`)
-  const { ranges, select } = await planOf(request)
+  const plan = await planOf(request)
   request.http.onClose(request.exportSlots.take(request.callerName))
   const headers = {
     'content-type': format.type,
     'content-disposition': `attachment; filename="${request.name}.${ending}"`,
   }
-  return new Download({ status: 200, headers, body: partsOf(request, ranges, select, format) })
+  return new Download({ status: 200, headers, body: partsOf(request, plan, format) })
 }
 
-async function planOf(request: ConsoleRequest) {
+async function planOf(request: ConsoleRequest): Promise<Plan> {
   const { client, user, name, query } = request
   authorize(user, 'READ', 'TOPIC', name)
   request.exportSlots.mustHaveRoom(request.callerName)
   const select = selectionOf(query, strictDecodingFor(request, name), client.world.clock)
-  const ranges = await committedRanges(client, name, query)
+  const { ranges } = await ofShownTopic(request, async () => ({
+    ranges: await committedRanges(client, name, query),
+  }))
   if (offsetsIn(ranges) > MAX_OFFSETS) {
     const limit = `an export reads at most ${MAX_OFFSETS.toLocaleString('en')} records`
     throw new HttpError(400, `${limit}; choose a later start or a partition, or use ottla consume`)
@@ -83,8 +109,7 @@ async function planOf(request: ConsoleRequest) {
 
 async function* partsOf(
   request: ConsoleRequest,
-  ranges: readonly OffsetRange[],
-  select: Selection,
+  { ranges, select }: Plan,
   { head, line }: Format,
 ): AsyncGenerator<string> {
   const { client, user, name } = request

@@ -5,7 +5,7 @@ import { InputError } from '../input/input-error.ts'
 import { KEY_ENCODINGS, keyBytesOf } from '../input/key-encodings.ts'
 import { keyAsJson } from '../input/key-field.ts'
 import { promptly } from './outages.ts'
-import type { KeyData } from './record-data.ts'
+import type { KeyData, OfTopic } from './record-data.ts'
 import { shown } from './records.ts'
 import {
   authorize,
@@ -15,6 +15,7 @@ import {
   encodeWithSchema,
   numberIn,
 } from './request.ts'
+import { ofShownTopic } from './same-topic.ts'
 
 const PAGE = 50
 const readers = new WeakMap<KafkaClient, KeyReader>()
@@ -24,7 +25,7 @@ const readers = new WeakMap<KafkaClient, KeyReader>()
  * `encoding`, which may also be `int32`, `int64`, or `schema` for the subject `TOPIC-key`; `asOf`
  * in ms; and `before`, an offset.
  */
-export async function keyHistory(request: ConsoleRequest): Promise<KeyData> {
+export async function keyHistory(request: ConsoleRequest): Promise<OfTopic<KeyData>> {
   const { client, user, name, query } = request
   authorize(user, 'READ', 'TOPIC', name)
   const [asOfMs, beforeOffset] = ['asOf', 'before'].map((each) => {
@@ -33,13 +34,17 @@ export async function keyHistory(request: ConsoleRequest): Promise<KeyData> {
   })
   const reader = readers.getOrInsertComputed(client, () => new KeyReader(client))
   const selection = { asOfMs, beforeOffset, maxRecords: PAGE }
-  const page = await promptly(client, reader.read(name, await keyIn(request), selection))
-  const { partition, expectedOffset, records, next } = page
+  const key = await keyIn(request)
+  const page = await ofShownTopic(request, () =>
+    promptly(client, reader.read(name, key, selection)),
+  )
+  const { topicId, partition, expectedOffset, records, next } = page
   chargeReading(
     request,
     records.reduce((sum, { value }) => sum + (value?.length ?? 0), 0),
   )
   return {
+    topicId,
     partition,
     expectedOffset,
     records: await shown(client, records, query, decodingFor(request, name)),

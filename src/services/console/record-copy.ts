@@ -6,12 +6,10 @@ import { decodeRecords, exportedTexts } from './decoding.ts'
 import type { CopyData, WholeField } from './record-data.ts'
 import { recordIn } from './records.ts'
 import { type ConsoleRequest, strictDecodingFor, subjectRights } from './request.ts'
-import { requireShownTopic } from './same-topic.ts'
 
 /** Returns the record that the path names, with all its bytes. */
 export async function copyData(request: ConsoleRequest): Promise<CopyData> {
   const record = await recordIn(request)
-  await requireShownTopic(request)
   const [key, value] = [await decoded(request, record.key), await decoded(request, record.value)]
   const decoders = decodersIn(request.query)
   const [shown] = await decodeRecords([record], decoders, strictDecodingFor(request, request.name))

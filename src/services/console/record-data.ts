@@ -11,6 +11,9 @@ export type Cursor = string
 
 export const PAGE_RECORDS = 50
 
+/** Offsets mean nothing in a later topic of the same name, so records come with their topic's id. */
+export type OfTopic<Data> = Data & { readonly topicId: string }
+
 export interface RecordsData {
   readonly records: readonly RecordData[]
   /** Says which batches on this page cannot be read, and why. */
@@ -97,4 +100,6 @@ export interface WholeField {
 export interface ExportSize {
   /** How many offsets the export reads. Filters, compaction and transactions lower the count. */
   readonly offsets: number
+  /** How many records it has, if `count=true` asks for that and they are quickly counted. */
+  readonly records?: number
 }

@@ -7,46 +7,51 @@ import { decodersIn } from './decoders.ts'
 import { decodeRecords, type ToJson } from './decoding.ts'
 import { recordData } from './fields.ts'
 import { cursorAt, rangesFrom, startIn } from './ranges.ts'
-import { PAGE_RECORDS, type RecordData, type RecordsData } from './record-data.ts'
+import { type OfTopic, PAGE_RECORDS, type RecordData, type RecordsData } from './record-data.ts'
 import { isEmpty, readPage } from './record-pages.ts'
 import { recordsAt } from './record-scan.ts'
 import { selectionOf } from './record-search.ts'
 import { authorize, type ConsoleRequest, chargeReading, decodingFor, numberIn } from './request.ts'
+import { ofShownTopic } from './same-topic.ts'
 import { allChosen, readableRanges } from './topics.ts'
 import { findUncommitted } from './transactions.ts'
 
 const BACKWARDS: ReadonlySet<string> = new Set(['newest', 'before', 'since'])
 
-export async function pageOfRecords(request: ConsoleRequest): Promise<RecordsData> {
+export async function pageOfRecords(request: ConsoleRequest): Promise<OfTopic<RecordsData>> {
   const { client, user, name, query } = request
   authorize(user, 'READ', 'TOPIC', name)
   const toJson = decodingFor(request, name)
-  const data = await recordsData(client, name, query, toJson).catch((error: unknown) => {
-    asOutage(error)
-    // A leader was lost while the page was read. A second attempt names its partitions in `gaps`.
-    return recordsData(client, name, query, toJson)
-  })
+  const data = await ofShownTopic(request, () =>
+    recordsData(client, name, query, toJson).catch((error: unknown) => {
+      asOutage(error)
+      // A leader was lost while the page was read. A second attempt names its partitions in `gaps`.
+      return recordsData(client, name, query, toJson)
+    }),
+  )
   const bytes = data.records.reduce((sum, { value }) => sum + (value?.bytes ?? 0), 0)
   chargeReading(request, bytes)
   return { ...data, gaps: [...data.gaps, ...request.gaps] }
 }
 
-export async function oneRecord(request: ConsoleRequest): Promise<RecordData | undefined> {
+export async function oneRecord(request: ConsoleRequest): Promise<OfTopic<RecordData> | undefined> {
+  const { topicId, ...record } = await recordIn(request)
   const toJson = decodingFor(request, request.name)
-  const [data] = await shown(request.client, [await recordIn(request)], request.query, toJson)
-  return data
+  const [data] = await shown(request.client, [record], request.query, toJson)
+  return data && { ...data, topicId }
 }
 
-/** Reads the record that the path names, on behalf of the visitor. */
-export async function recordIn(request: ConsoleRequest): Promise<ReceivedRecord> {
+/** Reads the record that the path names on behalf of the visitor, and none of a later topic. */
+export async function recordIn(request: ConsoleRequest): Promise<OfTopic<ReceivedRecord>> {
   const { client, user, name: topic, parameters } = request
   authorize(user, 'READ', 'TOPIC', topic)
   const [partition, offset] = [numberIn(parameters['partition']), numberIn(parameters['offset'])]
-  await allChosen(client, topic, String(partition))
-  const [record] = await recordsAt(client, [{ topic, partition, offset }])
-  if (record?.offset !== offset) {
+  const record = await ofShownTopic(request, async () => {
+    await allChosen(client, topic, String(partition))
+    const [found] = await recordsAt(client, [{ topic, partition, offset }])
+    if (found?.offset === offset) return found
     throw new HttpError(404, `partition ${partition} of ${topic} has no record at offset ${offset}`)
-  }
+  })
   chargeReading(request, record.value?.length ?? 0)
   return record
 }

@@ -2,9 +2,10 @@ import { ErrorCode } from '#protocol'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { Body } from './body.ts'
+import type { OfTopic } from './record-data.ts'
 import type { ConsoleRequest } from './request.ts'
 
-// A topic may be deleted and created again while a dialog is open. So a change can name the id of
+// A topic may be deleted and created again while a page is open. So a request can name the id of
 // the topic that its visitor has seen: as `topicId` in the query, or in each offset of a plan.
 
 /** Returns the id of each topic by its name, without the topics that do not exist. */
@@ -17,6 +18,23 @@ export async function topicIds(client: KafkaClient, names: readonly string[]) {
 /** Rejects with `HttpError` if the topic in the path no longer has the query's `topicId`. */
 export function requireShownTopic({ client, name, query }: ConsoleRequest): Promise<void> {
   return requireIds(client, [[name, query.get('topicId') ?? undefined]])
+}
+
+/**
+ * Adds the id of the topic in the path to what `read` finds. Rejects with `HttpError` if it is not
+ * the query's `topicId`, or if the topic is created again during the read.
+ */
+export async function ofShownTopic<Data extends object>(
+  { client, name, query }: ConsoleRequest,
+  read: () => Promise<Data>,
+): Promise<OfTopic<Data>> {
+  const topicId = (await topicIds(client, [name])).get(name)
+  if (topicId !== undefined && topicId !== (query.get('topicId') ?? topicId)) {
+    throw createdAgain(name)
+  }
+  const data = await read()
+  await requireIds(client, [[name, topicId ?? '']])
+  return { ...data, topicId: topicId ?? '' }
 }
 
 /** Rejects with `HttpError` if a topic no longer has the `topicId` of its planned offset. */
@@ -41,7 +59,10 @@ async function requireIds(
     known.map(([topic]) => topic),
   )
   const [topic] = known.find(([name, id]) => (ids.get(name) ?? id) !== id) ?? []
-  if (topic === undefined) return
+  if (topic !== undefined) throw createdAgain(topic)
+}
+
+function createdAgain(topic: string): HttpError {
   const reason = `the topic ${topic} was deleted and created again meanwhile`
-  throw new HttpError(409, `${reason}; nothing is changed, so look at the new one first`)
+  return new HttpError(409, `${reason}; nothing is changed, so look at the new one first`)
 }

@@ -11,7 +11,6 @@ import {
   quotaOf,
   refuseInternal,
 } from './request.ts'
-import { requireShownTopic } from './same-topic.ts'
 
 /**
  * Stores one record. The body may have `key`, `value`, `headers` with `name` and `value`, and
@@ -39,7 +38,6 @@ export async function resend(request: ActionRequest): Promise<Position> {
   const topic = request.body.optionalText('topic') ?? request.name
   authorizeWriting(request, topic)
   const { key, value, headers, partition } = await recordIn(request)
-  await requireShownTopic(request)
   const place = topic === request.name ? { partition } : {}
   return sendOne(request, topic, { key, value, headers, ...place })
 }

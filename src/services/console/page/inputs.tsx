@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { useEffect, useId, useState } from 'preact/hooks'
+import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { Problem } from './loading.ts'
 import { ask, changeQuery } from './place.ts'
 
@@ -140,6 +140,12 @@ interface CommittedProps {
 export function Committed({ label, kind, state: [value, set] }: CommittedProps) {
   const [draft, setDraft] = useState(value)
   useEffect(() => setDraft(value), [value])
+  // A field for a time or a number fires a change event for each key, which must wait too.
+  const isTyping = useRef(false)
+  const commit = ({ value: text, validity }: HTMLInputElement) => {
+    isTyping.current = false
+    if (text !== value && !validity.badInput) set(text)
+  }
   return (
     <input
       {...TYPES[kind]}
@@ -151,7 +157,12 @@ export function Committed({ label, kind, state: [value, set] }: CommittedProps) 
         // Clearing a search field with its cross fires no change event, so it is reported here.
         if (kind === 'search' && currentTarget.value === '') set('')
       }}
-      onChange={({ currentTarget }) => currentTarget.value !== value && set(currentTarget.value)}
+      onKeyDown={({ key, isComposing, currentTarget }) => {
+        if (key === 'Enter' && !isComposing) commit(currentTarget)
+        else isTyping.current = true
+      }}
+      onChange={({ currentTarget }) => isTyping.current || commit(currentTarget)}
+      onBlur={({ currentTarget }) => isTyping.current && commit(currentTarget)}
     />
   )
 }
@@ -179,8 +190,8 @@ export function Finder({
 
 /** Returns a function that tests a text against what was typed into the `Finder`. */
 export function makeTextFilter(query: URLSearchParams): (text: string) => boolean {
-  const wanted = (query.get('search') ?? '').trim().toLowerCase()
-  return (text) => text.toLowerCase().includes(wanted)
+  const wanted = (query.get('search') ?? '').trim().toLowerCase().normalize()
+  return (text) => text.toLowerCase().normalize().includes(wanted)
 }
 
 /** Parses lines of `name=value`. Throws `Problem`. */

@@ -52,6 +52,8 @@ export function changeQuery(
 /** Puts the query into the address. `replaceState` keeps each typed letter out of the history. */
 export function ask(query: URLSearchParams, how: 'pushState' | 'replaceState' = 'pushState'): void {
   const [path] = location.hash.split('?')
-  history[how](null, '', `${path || '#/'}${query.size === 0 ? '' : `?${query}`}`)
+  const hash = `${path || '#/'}${query.size === 0 ? '' : `?${query}`}`
+  if (hash === location.hash) return
+  history[how](null, '', hash)
   dispatchEvent(new Event('hashchange'))
 }

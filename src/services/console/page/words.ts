@@ -33,6 +33,21 @@ export function time(ms: number): string {
   return local.toISOString().replace('T', ' ').replace('Z', '')
 }
 
+const offsets = new Intl.DateTimeFormat('en', { timeZoneName: 'shortOffset' })
+
+/** Names the offset that the browser's time zone has at a time, as `UTC+1` or `UTC`. */
+export function offsetAt(ms: number): string {
+  const parts = offsets.formatToParts(ms)
+  const name = parts.find(({ type }) => type === 'timeZoneName')?.value ?? ''
+  return name.replace(/^GMT(\+0$)?/, 'UTC')
+}
+
+/** Formats a time that stands alone, as `2026-12-24 18:00:00 UTC+1`. */
+export function zonedTime(ms: number, precision: 'seconds' | 'ms' = 'seconds'): string {
+  if (ms < 0 || ms > LATEST_MS) return time(ms)
+  return `${precision === 'ms' ? time(ms) : time(ms).slice(0, 19)} ${offsetAt(ms)}`
+}
+
 /** Formats a time as `2026-12-24T18:00:00`, for a field that takes a time. */
 export function localTime(ms: number): string {
   return time(ms).slice(0, 19).replace(' ', 'T')

@@ -1,7 +1,9 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
 import { type EmbeddedBroker, startBroker } from '../../../../src/embed/index.ts'
 import type { RecordsData } from '../../../../src/services/console/record-data.ts'
 import { composed } from '../../../../src/services/console/text-match.ts'
+import { clusterClient } from '../../../cluster-client.ts'
 import { visitorOf } from './visitor.ts'
 
 let broker: EmbeddedBroker
@@ -128,6 +130,24 @@ it('finds a text that was typed with blanks at its ends, or with accents in the 
 it('leaves a pile of accents as it is, which would take quadratic time to normalize', () => {
   const piled = `e${'\u0301\u0316'.repeat(16)}`
   expect([composed(piled), composed('e\u0301')]).toEqual([piled, '\u00e9'])
+})
+
+it('counts what an export has, without markers and aborted records', async () => {
+  await broker.createTopics([{ name: 'ledger', partitions: 1 }])
+  const cluster = await clusterClient(broker.bootstrapServers)
+  onTestFinished(() => cluster.close())
+  const producer = new TransactionalProducer(cluster, { transactionalId: 'bank' })
+  await producer.init()
+  for (const [at, end] of (['commit', 'abort', 'commit'] as const).entries()) {
+    await producer.begin()
+    await (await producer.send({ topic: 'ledger', key: null, value: Buffer.from(`e${at}`) }))
+      .delivery
+    await producer[end]()
+  }
+  const size = (query: string) => web.get(`topics/ledger/export-size?${query}`)
+  await expect.poll(() => size('count=true')).toEqual({ offsets: 6, records: 2 })
+  expect(await size('count=true&search=e2')).toEqual({ offsets: 6, records: 1 })
+  expect(await size('')).toEqual({ offsets: 6 })
 })
 
 it('counts each record of a search once, over all its pages', async () => {

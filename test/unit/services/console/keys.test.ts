@@ -18,6 +18,7 @@ it('shows the history of a key page by page, and says what is wrong', async () =
   expect(first).toMatchObject({ partition: 0, expectedOffset: 59, before: 10 })
   const rest = await get('topics/t/key?key=61&encoding=hex&before=10&asOf=2')
   expect(rest).toEqual({
+    topicId: first.topicId,
     partition: 0,
     expectedOffset: 59,
     records: [2, 1, 0].map((offset) => expect.objectContaining({ offset })),

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useContext, useEffect, useState } from 'preact/hooks'
 import type { CopyData, RecordData } from '../../record-data.ts'
 import { type Copied, CopyButton } from '../clipboard.tsx'
 import { Dialog, Opener } from '../dialog.tsx'
@@ -8,11 +8,11 @@ import { pathOf } from '../place.ts'
 import { useDecoders } from './decoders.tsx'
 import { ProduceCopy } from './produce.tsx'
 import type { RecordDialogProps } from './sending.tsx'
-import { useShownTopic } from './shown-topic.ts'
+import { ShownTopicId, useShownTopic, withTopicId } from './shown-topic.ts'
 
 /** The buttons that copy a record. They load it again, since a page cuts long fields short. */
 export function CopyButtons({ topic, record }: Omit<RecordDialogProps, 'close'>) {
-  const path = useCopyPath(topic, record)
+  const path = withTopicId(useCopyPath(topic, record), useContext(ShownTopicId))
   const wholeRecord = async (): Promise<Copied> => [
     (await request<CopyData>(path)).json,
     'The record is copied, as JSON.',
@@ -24,7 +24,7 @@ export function CopyButtons({ topic, record }: Omit<RecordDialogProps, 'close'>)
       )}
       <CopyButton key={path} label="Copy record" load={wholeRecord} />
       <Opener label="Produce a copy">
-        {(close) => <LoadedCopy key={path} {...{ topic, record, close }} />}
+        {(close) => <LoadedCopy {...{ topic, record, close }} />}
       </Opener>
     </>
   )
@@ -32,7 +32,7 @@ export function CopyButtons({ topic, record }: Omit<RecordDialogProps, 'close'>)
 
 function useCopyPath(topic: string, { partition, offset }: RecordData): string {
   const path = pathOf('topics', topic, 'records', partition, offset, 'copy')
-  return useShownTopic()(`${path}?${new URLSearchParams(useDecoders())}`)
+  return `${path}?${new URLSearchParams(useDecoders())}`
 }
 
 async function wholeValue(path: string): Promise<Copied> {
@@ -42,7 +42,7 @@ async function wholeValue(path: string): Promise<Copied> {
 }
 
 function LoadedCopy(props: RecordDialogProps) {
-  const path = useCopyPath(props.topic, props.record)
+  const path = useShownTopic()(useCopyPath(props.topic, props.record))
   const [{ data, problem }, setLoaded] = useState<Loaded<CopyData>>({})
   useEffect(() => {
     const left = new AbortController()

@@ -1,11 +1,12 @@
 import type { TopicDetails } from '../../data.ts'
-import type { KeyData } from '../../record-data.ts'
+import type { KeyData, OfTopic } from '../../record-data.ts'
 import { Committed, type Options, Select } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Facts, WhenLoaded } from '../parts.tsx'
 import { ask, changeQuery, pathOf } from '../place.ts'
-import { localTime } from '../words.ts'
+import { localTime, zone } from '../words.ts'
 import { RecordTable } from './records.tsx'
+import { ShownTopicId } from './shown-topic.ts'
 
 interface KeysProps {
   readonly topic: TopicDetails
@@ -57,6 +58,7 @@ export function Keys({ topic, query }: KeysProps) {
             label="As of"
             state={[/^\d+$/.test(asOf) ? localTime(Number(asOf)) : '', setAsOf]}
           />
+          <span class="dim">{zone}</span>
         </span>
       </div>
       {query.has('key') ? (
@@ -74,17 +76,19 @@ function endOfSecond(text: string): number {
 }
 
 function History({ topic: { name }, query }: KeysProps) {
-  const loaded = useView<KeyData>(`${pathOf('topics', name, 'key')}?${query}`)
+  const loaded = useView<OfTopic<KeyData>>(`${pathOf('topics', name, 'key')}?${query}`)
   const turn = (label: string, before: string) => (
     <button type="button" onClick={() => ask(changeQuery(query, { before }))}>
       {label}
     </button>
   )
-  const none = `The key has no record${query.has('asOf') ? ' as of that time' : ''}.`
+  const key = query.get('key') ?? ''
+  const hint = key === key.trim() ? '' : ' The blank at its start or end counts as part of it.'
+  const none = `The key has no record${query.has('asOf') ? ' as of that time' : ''}.${hint}`
   return (
     <WhenLoaded loaded={loaded}>
-      {({ partition, expectedOffset, records, before }) => (
-        <>
+      {({ topicId, partition, expectedOffset, records, before }) => (
+        <ShownTopicId.Provider value={topicId}>
           <Facts
             of={{
               Partition: partition,
@@ -98,7 +102,7 @@ function History({ topic: { name }, query }: KeysProps) {
             {query.has('before') && turn('Newest', '')}
             {before !== undefined && turn('Older', `${before}`)}
           </div>
-        </>
+        </ShownTopicId.Provider>
       )}
     </WhenLoaded>
   )

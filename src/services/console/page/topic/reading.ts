@@ -1,19 +1,21 @@
-import { useCallback, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { type Cursor, PAGE_RECORDS, type RecordData, type RecordsData } from '../../record-data.ts'
-import { get, type Loaded } from '../loading.ts'
+import { useCallback, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { TopicDetails } from '../../data.ts'
+import { PAGE_RECORDS } from '../../record-data.ts'
+import type { State } from '../inputs.tsx'
+import { get } from '../loading.ts'
+import { notify } from '../notices.tsx'
 import { changeQuery, pathOf } from '../place.ts'
+import { isDialogOpen } from './aiming.ts'
+import { useFollowing } from './following.ts'
+import { EMPTY_LIST, joined, type List, type ListPage, undeleted, withNextPage } from './list.ts'
+import { useStored } from './sending.tsx'
 
-export interface Reading {
-  readonly records: readonly RecordData[]
-  /** Descriptions of the unreadable batches on all pages so far. */
-  readonly unreadable: readonly string[]
-  /** What else these pages lack, such as partitions without a leader. */
-  readonly gaps: readonly string[]
-  /** What the latest look for new records lacks. The next look makes up for it. */
-  readonly liveGaps?: readonly string[]
-  readonly problem?: string
-  /** The latest page, or undefined until the first has arrived. */
-  readonly last?: RecordsData
+export interface Reading extends List {
+  readonly isReading: boolean
+  /** Whether new records are followed. Only a list with the newest first has this choice. */
+  readonly live: State<boolean> | undefined
+  readonly readOn: () => void
+  readonly stop: () => void
 }
 
 /** A request for a page. `missing` is the number of records to find before reading rests. */
@@ -22,163 +24,122 @@ interface Step {
   readonly missing: number
 }
 
-const NOTHING: Reading = { records: [], unreadable: [], gaps: [] }
-const FOLLOW_MS = 1_000
-/** After so many new records, the list begins again with the newest ones. */
-const MOST_FOLLOWED = 500
 /**
- * This many of the newest records are read again while their transactions are open. It is less than
- * a page, to leave room for new records.
- */
-const MOST_REPEATED = 25
-
-/**
- * Reads a topic page by page; with `follows`, also adds new records at the top. If there are more
- * than a page of them, they replace the list, so that it has no gap. The server ends a step of a
- * search after some seconds, so steps follow each other until they have found a page of records.
+ * Keeps the list of a topic's records up to date. New records replace it if they are too many to be
+ * added, unless the visitor has asked for more pages: then following ends. `details` tell of deleted
+ * records and of a later topic of the same name, also while nothing is followed.
  */
 export function useRecords(
   topic: string,
   query: URLSearchParams,
-  follows: boolean,
-): Reading & {
-  readonly isReading: boolean
-  readonly readOn: () => void
-  readonly stop: () => void
-} {
+  details: TopicDetails | undefined,
+): Reading {
+  const [isLive, setIsLive] = useState(true)
+  const noteNewTopic = () => {
+    notify(`The topic ${topic} was deleted and created again. The list shows the new one.`)
+    setIsLive(true)
+  }
+  const pages = usePages(topic, query, noteNewTopic)
+  const { list, setList, isNewest, isReading, hasMorePages, beginAgain, readOn, stop } = pages
+  const { last } = list
+
+  const lookOnce = useFollowing({
+    ...pages,
+    // Following waits while a page is read, since both change the list.
+    isPossible: isNewest && !isReading && list !== EMPTY_LIST,
+    isLive,
+    overrun(page, isAsked) {
+      const isNewTopic = page.topicId !== (last ?? page).topicId
+      if (isNewTopic) noteNewTopic()
+      if (hasMorePages.current && !isAsked && !isNewTopic) setIsLive(false)
+      else pages.beginWith(page)
+      hasMorePages.current = false
+    },
+  })
+  useStored(topic, () => {
+    if (isNewest) lookOnce()
+    else if (last?.isComplete) readOn()
+  })
+
+  useEffect(() => {
+    // A dialog would end with its row. It stays, and the server refuses its action.
+    if (details === undefined || last === undefined || isDialogOpen()) return
+    if (details.topicId !== last.topicId) {
+      noteNewTopic()
+      return beginAgain()
+    }
+    const { length } = undeleted(list.records, details.partitions)
+    if (length === list.records.length) return
+    if (length === 0) beginAgain()
+    else setList((now) => ({ ...now, records: undeleted(now.records, details.partitions) }))
+  }, [details])
+
+  const live = isNewest ? ([isLive, setIsLive] as const) : undefined
+  return { ...list, gaps: joined(list.gaps, list.liveGaps ?? []), isReading, live, readOn, stop }
+}
+
+/**
+ * Reads a topic page by page. The server ends a step of a search after some seconds, so steps follow
+ * each other until they have found a page of records.
+ */
+function usePages(topic: string, query: URLSearchParams, onNewTopic: () => void) {
   const [question, from] = [String(query), query.get('from') ?? 'newest']
   const direction = from === 'newest' ? 'before' : 'after'
-  const [reading, setReading] = useState<Reading>(NOTHING)
+  const [list, setList] = useState(EMPTY_LIST)
   /** Where to read next; undefined while nothing is to be read. */
   const [wanted, setWanted] = useState<Step>()
-  /** Up to where new records have been followed. */
-  const seen = useRef('')
+  const [seen, hasMorePages] = [useRef(''), useRef(false)]
   const read = useCallback(
     (at: string, signal: AbortSignal) => {
       const asked = changeQuery(new URLSearchParams(question), { from: at })
-      return get<RecordsData>(`${pathOf('topics', topic, 'records')}?${asked}`, signal)
+      return get<ListPage>(`${pathOf('topics', topic, 'records')}?${asked}`, signal)
     },
     [topic, question],
   )
-
-  useLayoutEffect(() => {
-    setReading(NOTHING)
+  const beginAgain = () => {
+    hasMorePages.current = false
+    setList(EMPTY_LIST)
     setWanted({ at: from, missing: PAGE_RECORDS })
-  }, [from, read])
+  }
+  const beginWith = (page: ListPage) => {
+    seen.current = page.end
+    setList(withNextPage(EMPTY_LIST, page))
+    setWanted(stepAfter(page, direction, PAGE_RECORDS))
+  }
+  useLayoutEffect(beginAgain, [from, read])
 
   useLayoutEffect(() => {
     if (wanted === undefined) return
     const left = new AbortController()
     read(wanted.at, left.signal).then(({ data, problem }) => {
       if (left.signal.aborted) return
-      if (wanted.at === from) seen.current = data?.end ?? ''
-      setWanted(data && stepAfter(data, direction, wanted.missing))
-      setReading((before) =>
-        data === undefined
-          ? { ...before, ...(problem === undefined ? {} : { problem }) }
-          : {
-              records: [...before.records, ...data.records],
-              unreadable: joined(before.unreadable, data.unreadable),
-              gaps: joined(before.gaps, data.gaps),
-              last: { ...data, scanned: data.scanned + (before.last?.scanned ?? 0) },
-            },
-      )
+      if (data === undefined) {
+        setWanted(undefined)
+        setList((before) => ({ ...before, problem }))
+      } else if (wanted.at === from) beginWith(data)
+      else if (data.topicId === list.last?.topicId) {
+        setWanted(stepAfter(data, direction, wanted.missing))
+        setList((before) => withNextPage(before, data))
+      } else {
+        onNewTopic()
+        beginAgain()
+      }
     })
     return () => left.abort()
     // A new question sets `wanted`, too.
   }, [wanted])
 
-  const isReading = wanted !== undefined
-  const isStoppedAtOnce = reading === NOTHING
-  // Following waits while a page is read, since both change the list.
-  const isOn = follows && !isReading && !isStoppedAtOnce
-  useFollowing(isOn, reading, { read, seen, setReading, setWanted })
-
-  const next = reading.last === undefined ? from : `${direction}:${reading.last.position}`
-  const readOn = () => setWanted({ at: next, missing: PAGE_RECORDS })
-  const gaps = joined(reading.gaps, reading.liveGaps ?? [])
-  return { ...reading, gaps, isReading, readOn, stop: () => setWanted(undefined) }
+  const readOn = () => {
+    const { last } = list
+    hasMorePages.current = last !== undefined
+    setWanted({ at: last ? `${direction}:${last.position}` : from, missing: PAGE_RECORDS })
+  }
+  const stop = () => setWanted(undefined)
+  const state = { list, isNewest: from === 'newest', isReading: wanted !== undefined }
+  return { ...state, seen, hasMorePages, read, setList, beginAgain, beginWith, readOn, stop }
 }
 
-interface Following {
-  readonly read: (at: string, signal: AbortSignal) => Promise<Loaded<RecordsData>>
-  readonly seen: { current: Cursor }
-  readonly setReading: (change: (before: Reading) => Reading) => void
-  readonly setWanted: (step: Step | undefined) => void
-}
-
-function useFollowing(isOn: boolean, reading: Reading, following: Following): void {
-  const { read, seen, setReading, setWanted } = following
-  const shown = useRef<readonly RecordData[]>([])
-  shown.current = reading.records
-  useLayoutEffect(() => {
-    if (!isOn) return
-    const left = new AbortController()
-    let timer = 0
-    let added = 0
-    const look = async () => {
-      const since = added < MOST_FOLLOWED ? beforeOpen(shown.current, seen.current) : ''
-      const { data, problem } = document.hidden ? {} : await read(`since:${since}`, left.signal)
-      if (left.signal.aborted) return
-      if (data !== undefined) {
-        const isNewList = since === '' || !data.isComplete
-        seen.current = data.end
-        const known = new Map(shown.current.map((record) => [keyOf(record), record]))
-        const fresh = data.records.filter((record) => !known.has(keyOf(record)))
-        for (const record of data.records) known.set(keyOf(record), record)
-        added = isNewList ? 0 : added + fresh.length
-        setReading(({ records, unreadable, gaps, last }) =>
-          isNewList || last === undefined
-            ? { records: data.records, unreadable: data.unreadable, gaps: data.gaps, last: data }
-            : {
-                records: [...fresh, ...records.map((record) => known.get(keyOf(record)) ?? record)],
-                unreadable: joined(data.unreadable, unreadable),
-                gaps,
-                liveGaps: data.gaps,
-                last,
-              },
-        )
-        if (isNewList) setWanted(stepAfter(data, 'before', PAGE_RECORDS))
-      }
-      if (problem !== undefined) {
-        const liveGaps = [`New records are not read: ${problem}`]
-        setReading((before) => (before.problem === undefined ? { ...before, liveGaps } : before))
-      }
-      timer = setTimeout(look, FOLLOW_MS)
-    }
-    void look()
-    return () => {
-      left.abort()
-      clearTimeout(timer)
-    }
-  }, [isOn, read])
-}
-
-function stepAfter(page: RecordsData, direction: string, missing: number): Step | undefined {
+function stepAfter(page: ListPage, direction: string, missing: number): Step | undefined {
   if (page.isComplete || page.records.length >= missing) return undefined
   return { at: `${direction}:${page.position}`, missing: missing - page.records.length }
-}
-
-function joined(one: readonly string[], other: readonly string[]): readonly string[] {
-  return [...new Set([...one, ...other])].slice(0, MOST_FOLLOWED)
-}
-
-export function keyOf({ partition, offset }: RecordData): string {
-  return `${partition}:${offset}`
-}
-
-/**
- * Moves the cursor back to the first of the newest records whose transaction is open, to see
- * whether it has ended.
- */
-function beforeOpen(records: readonly RecordData[], cursor: Cursor): Cursor {
-  const open = records.slice(0, MOST_REPEATED).filter(({ transaction }) => transaction === 'open')
-  const entries = cursor.split(',').map((entry) => {
-    const [partition, offset] = entry.split(':').map(Number)
-    const offsets = open
-      .filter((record) => record.partition === partition)
-      .map(({ offset }) => offset)
-    return `${partition}:${Math.min(offset ?? 0, ...offsets)}`
-  })
-  return open.length === 0 ? cursor : entries.join(',')
 }

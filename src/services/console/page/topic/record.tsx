@@ -1,14 +1,16 @@
-import type { FieldData, RecordData } from '../../record-data.ts'
+import { useLayoutEffect, useState } from 'preact/hooks'
+import type { FieldData, OfTopic, RecordData } from '../../record-data.ts'
 import { Opener } from '../dialog.tsx'
 import { Json } from '../json.tsx'
-import { useView } from '../loading.ts'
+import { type Loaded, useView } from '../loading.ts'
 import { Facts, Heading, WhenLoaded } from '../parts.tsx'
-import { changeQuery, pathOf, placeOf } from '../place.ts'
-import { count, size, time } from '../words.ts'
+import { ask, changeQuery, pathOf, placeOf, usePlace } from '../place.ts'
+import { count, size, zonedTime } from '../words.ts'
 import { CopyButtons } from './copy.tsx'
 import { DecoderChoice, useDecoderQuery } from './decoders.tsx'
 import { Redrive } from './redrive.tsx'
 import { Resend, recordPlace } from './sending.tsx'
+import { ShownTopicId, withTopicId } from './shown-topic.ts'
 
 interface RecordProps {
   readonly topic: string
@@ -21,13 +23,10 @@ const REFRESH_MS = 30_000
 export function RecordPage(place: Readonly<Record<'topic' | 'partition' | 'offset', string>>) {
   const { topic, partition, offset } = place
   const decoders = useDecoderQuery()
-  const loaded = useView<RecordData>(
-    pathOf('topics', topic, 'records', partition, offset) + decoders,
-    REFRESH_MS,
-  )
+  const loaded = useRecord(pathOf('topics', topic, 'records', partition, offset), decoders)
   const around = changeQuery(new URLSearchParams(decoders), { partition, from: `offset:${offset}` })
   return (
-    <>
+    <ShownTopicId.Provider value={loaded.data?.topicId}>
       <Heading
         title={
           <>
@@ -48,7 +47,7 @@ export function RecordPage(place: Readonly<Record<'topic' | 'partition' | 'offse
               of={{
                 Partition: record.partition,
                 Offset: count(record.offset),
-                Time: time(record.timestampMs),
+                Time: zonedTime(record.timestampMs, 'ms'),
                 ...(record.transaction && {
                   Transaction: <Transaction state={record.transaction} />,
                 }),
@@ -58,8 +57,31 @@ export function RecordPage(place: Readonly<Record<'topic' | 'partition' | 'offse
           </>
         )}
       </WhenLoaded>
-    </>
+    </ShownTopicId.Provider>
   )
+}
+
+/**
+ * Loads a record, and puts the id of its topic into the address. Neither the page nor a link to it
+ * then shows the record that a later topic of the same name has at this offset.
+ */
+function useRecord(path: string, decoders: string): Loaded<OfTopic<RecordData>> {
+  const { query } = usePlace()
+  const topicId = query.get('topicId') ?? undefined
+  const loaded = useView<OfTopic<RecordData>>(withTopicId(path + decoders, topicId), REFRESH_MS)
+  const [first, setFirst] = useState<{
+    readonly path: string
+    readonly data: OfTopic<RecordData>
+  }>()
+  useLayoutEffect(() => {
+    const { data } = loaded
+    if (topicId !== undefined || !data?.topicId) return
+    setFirst({ path, data })
+    ask(changeQuery(query, { topicId: data.topicId }), 'replaceState')
+  }, [loaded.data, topicId])
+  // The record stays on the page while it is loaded again under the new address.
+  const isFirst = first?.path === path && first.data.topicId === topicId
+  return isFirst ? { data: first.data, ...loaded } : loaded
 }
 
 export function RecordButtons({ topic, record }: RecordProps) {

@@ -1,21 +1,24 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useContext, useEffect, useState } from 'preact/hooks'
+import type { TopicDetails } from '../../data.ts'
 import type { FieldData, RecordData } from '../../record-data.ts'
 import { Opener } from '../dialog.tsx'
 import { Check, Committed, type Options, partitionOptions, Select } from '../inputs.tsx'
 import { Gaps, Trouble } from '../parts.tsx'
 import { ask, changeQuery } from '../place.ts'
-import { count, formatCount, localTime, time, zone } from '../words.ts'
+import { count, formatCount, localTime, zone, zonedTime } from '../words.ts'
 import { DecoderChoice, useDecoderQuery } from './decoders.tsx'
 import { Export } from './export.tsx'
 import { AddCondition, Conditions } from './filter.tsx'
-import { keyOf, useRecords } from './reading.ts'
+import { keyOf } from './list.ts'
+import { useRecords } from './reading.ts'
 import { RecordButtons, RecordFields, Transaction } from './record.tsx'
 import { Redrive } from './redrive.tsx'
 import { recordPlace } from './sending.tsx'
+import { ShownTopicId, withTopicId } from './shown-topic.ts'
 
 interface RecordsProps {
   readonly topic: string
-  readonly partitionCount: number
+  readonly details: TopicDetails | undefined
   /**
    * The parameters for the server's route `records`. They are in the address, so a search has a
    * link.
@@ -30,22 +33,20 @@ const STARTS: Options = [
   ['time', 'from time'],
 ]
 
-export function Records({ topic, partitionCount, query }: RecordsProps) {
-  const [follows, setFollows] = useState(true)
+export function Records({ topic, details, query }: RecordsProps) {
   const parameter = (name: string) =>
     [query.get(name) ?? '', (value: string) => ask(changeQuery(query, { [name]: value }))] as const
-  const isNewest = (query.get('from') ?? 'newest') === 'newest'
-  const reading = useRecords(topic, query, follows && isNewest)
-  const { records, unreadable, gaps, problem } = reading
+  const reading = useRecords(topic, query, details)
+  const { records, unreadable, gaps, problem, last, live } = reading
   const isSearch = query.has('search') || query.has('field')
   return (
-    <>
+    <ShownTopicId.Provider value={last?.topicId ?? details?.topicId}>
       <div class="tools">
         <Start from={query.get('from') ?? 'newest'} onChange={parameter('from')[1]} />
         <Select
           aria-label="Partition"
           state={parameter('partition')}
-          options={partitionOptions(partitionCount, 'all partitions')}
+          options={partitionOptions(details?.partitions.length ?? 0, 'all partitions')}
         />
         <Committed
           kind="search"
@@ -55,7 +56,7 @@ export function Records({ topic, partitionCount, query }: RecordsProps) {
         <Opener label="Filter" name="Filter by a field" onlyReads>
           {(close) => <AddCondition query={query} records={records} close={close} />}
         </Opener>
-        {isNewest && <Check label="live" state={[follows, setFollows]} />}
+        {live && <Check label="live" state={live} />}
         <div class="aside buttons">
           {records.some(({ origin }) => origin !== undefined) && (
             <Opener label="Redrive all">
@@ -81,10 +82,10 @@ export function Records({ topic, partitionCount, query }: RecordsProps) {
       )}
       {/* Opening a record stops following, since new records would push it away. */}
       {records.length > 0 && (
-        <RecordTable topic={topic} records={records} opened={() => setFollows(false)} />
+        <RecordTable topic={topic} records={records} opened={() => live?.[1](false)} />
       )}
       <Rest reading={reading} isSearch={isSearch} />
-    </>
+    </ShownTopicId.Provider>
   )
 }
 
@@ -116,11 +117,14 @@ function Start({
         />
       )}
       {kind === 'time' && (
-        <Committed
-          kind="datetime-local"
-          label="Time"
-          state={[known && localTime(Number(known)), (text) => startAt(new Date(text).getTime())]}
-        />
+        <span class="check">
+          <Committed
+            kind="datetime-local"
+            label="Time"
+            state={[known && localTime(Number(known)), (text) => startAt(new Date(text).getTime())]}
+          />
+          <span class="dim">{zone}</span>
+        </span>
       )}
     </>
   )
@@ -135,6 +139,7 @@ function SearchProgress({ reading: { records, last, isReading, stop } }: Reading
   if (last === undefined && !isReading) return null
   const found = records.length === 0 ? 'Nothing' : count(records.length)
   const left = last?.isComplete === false ? `; ${count(last.left)} are left` : ''
+  const uncommitted = records.filter(({ transaction }) => transaction !== undefined).length
   return (
     <div class="tools">
       {isReading && (
@@ -150,6 +155,8 @@ function SearchProgress({ reading: { records, last, isReading, stop } }: Reading
       )}
       <span class="dim" role="status">
         {last ? `${found} found in ${formatCount(last.scanned, 'record')}${left}.` : 'Searching …'}
+        {uncommitted > 0 &&
+          ` An export leaves out ${count(uncommitted)} of aborted or open transactions.`}
       </span>
     </div>
   )
@@ -190,7 +197,7 @@ export function RecordTable({
       <table>
         <thead>
           <tr>
-            <th title={`In ${zone}, the time zone of this browser`}>Time</th>
+            <th>Time</th>
             <th class="number">Partition</th>
             <th class="number">Offset</th>
             <th>Key</th>
@@ -210,6 +217,7 @@ export function RecordTable({
 function Row({ topic, record, opened }: RowProps) {
   const [isOpen, setIsOpen] = useState(false)
   const decoders = useDecoderQuery()
+  const topicId = useContext(ShownTopicId)
   const toggle = () => {
     setIsOpen(!isOpen)
     if (!isOpen) opened()
@@ -220,7 +228,7 @@ function Row({ topic, record, opened }: RowProps) {
       <tr class={isOpen ? 'open' : undefined} onClick={toggle}>
         <td class="time">
           <button type="button" aria-expanded={isOpen}>
-            {time(timestampMs)}
+            {zonedTime(timestampMs, 'ms')}
           </button>
         </td>
         <td class="number" data-head="partition">
@@ -241,7 +249,10 @@ function Row({ topic, record, opened }: RowProps) {
           <td colSpan={5}>
             <RecordFields record={record} />
             <div class="buttons">
-              <a class="button" href={recordPlace({ topic, partition, offset }) + decoders}>
+              <a
+                class="button"
+                href={withTopicId(recordPlace({ topic, partition, offset }) + decoders, topicId)}
+              >
                 Link to this record
               </a>
               <RecordButtons topic={topic} record={record} />

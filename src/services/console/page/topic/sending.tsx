@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { PositionData } from '../../data.ts'
 import type { RecordData } from '../../record-data.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
@@ -7,6 +7,9 @@ import { change } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { pathOf, placeOf } from '../place.ts'
 import { useShownTopic } from './shown-topic.ts'
+
+/** Gets an event with the name of a topic when the visitor has stored a record in it. */
+const stores = new EventTarget()
 
 export function recordPlace({ topic, partition, offset }: PositionData): string {
   return placeOf('topics', topic, 'records', partition, offset)
@@ -42,7 +45,16 @@ export function TransactionWarning({ record: { transaction } }: Pick<RecordDialo
   return <p class="warning">Its transaction is {transaction}; the new record counts in any case.</p>
 }
 
+/** Calls `act` each time that the visitor has produced, copied or resent a record to the topic. */
+export function useStored(topic: string, act: () => void): void {
+  useEffect(() => {
+    stores.addEventListener(topic, act)
+    return () => stores.removeEventListener(topic, act)
+  }, [topic, act])
+}
+
 export function notifyStored(stored: PositionData): void {
+  stores.dispatchEvent(new Event(stored.topic))
   notify(
     <>
       Stored in {stored.topic}, at{' '}

@@ -9,6 +9,10 @@ export const ShownTopicId = createContext<string | undefined>(undefined)
  */
 export function useShownTopic(): (path: string) => string {
   const [topicId] = useState(useContext(ShownTopicId))
-  if (!topicId) return (path) => path
-  return (path) => `${path}${path.includes('?') ? '&' : '?'}${new URLSearchParams({ topicId })}`
+  return (path) => withTopicId(path, topicId)
+}
+
+export function withTopicId(path: string, topicId: string | undefined): string {
+  if (!topicId) return path
+  return `${path}${path.includes('?') ? '&' : '?'}${new URLSearchParams({ topicId })}`
 }

@@ -80,9 +80,7 @@ export function Topic({ name, tab, query }: TopicProps) {
           </a>
         ))}
       </nav>
-      {tab === 'records' && (
-        <Records key={trims} topic={name} partitionCount={partitions.length} query={query} />
-      )}
+      {tab === 'records' && <Records key={trims} topic={name} details={topic} query={query} />}
       {tab === 'keys' && topic !== undefined && <Keys topic={topic} query={query} />}
       {tab === 'rate' && <Rate name={name} query={query} />}
       {tab === 'clients' && <Clients name={name} />}
