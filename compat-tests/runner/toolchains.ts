@@ -338,6 +338,7 @@ function updatePackageLists(): void {
 
 export const kcat = () => packaged('kcat')
 export const chromium = () => packaged('chromium')
+export const libreOffice = () => packaged('soffice', 'libreoffice-calc-nogui')
 export const ip = () => packaged('ip', 'iproute2')
 export const iptables = () => packaged('iptables')
 export const strace = () => packaged('strace')
