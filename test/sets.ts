@@ -82,7 +82,7 @@ export const SETS = {
       'security/sasl': 'http-login,oauth-bearer',
       services: 'new-topics,own-topics,secret-commands,secrets,state-topics',
       'services/connect/files': 'changing-types,exactly-once,options',
-      'services/console': 'acting,copying,outages,search,services,stuck',
+      'services/console': 'acting,copying,finding,outages,search,services,stuck',
       'services/registry': 'lasting-ids,registry,stored-versions,subject-acls',
       'services/schemas': '*-properties,json-schema,record-decoder,samples,schema-workers',
       'services/sql': 'changing-json,other-dialects',

@@ -74,6 +74,7 @@ import {
   kafkaJars,
   kafkaVersion,
   kcat,
+  libreOffice,
   oidcProvider,
   pgBouncer,
   platformaticModules,
@@ -869,6 +870,20 @@ const release: readonly Row[] = [
     paths: ['src/services/console/', 'src/services/analysis/', ...own('browser/')],
     needs: [chromium],
     program: () => typescript('browser/browser.ts'),
+  },
+  {
+    name: 'browser-records',
+    what: "the console's list of records, while its topic is written and created again",
+    paths: ['src/services/console/', ...own('browser/')],
+    needs: [chromium],
+    program: () => typescript('browser/records.ts'),
+  },
+  {
+    name: 'browser-readers',
+    what: "Confluent's deserializers on the console's copies, and LibreOffice on its export",
+    paths: ['src/services/console/', 'src/services/schemas/formats/', ...own('browser/')],
+    needs: [chromium, python, libreOffice],
+    program: () => typescript('browser/readers.ts'),
   },
   {
     name: 'schema-registry',

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { Point } from '../data.ts'
-import { time } from './words.ts'
+import { offsetAt, time } from './words.ts'
 
 interface ChartProps {
   readonly title: string
@@ -40,7 +40,9 @@ export function Chart({ title, points, format, waiting = 'Measuring …' }: Char
     <figure class="chart">
       <figcaption>
         <span>{title}</span> <strong>{format(shown.value)}</strong>{' '}
-        <span class="dim">at {label(shown)}</span>
+        <span class="dim">
+          at {label(shown)} {offsetAt(shown.timeMs)}
+        </span>
       </figcaption>
       <div class="scale" aria-hidden="true">
         {[top, top / 2, 0].map((value) => (

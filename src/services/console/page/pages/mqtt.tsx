@@ -2,7 +2,7 @@ import type { DeviceRow, MqttClientRow } from '../../../listings.ts'
 import { Heading } from '../parts.tsx'
 import { type PageAddress, placeOf } from '../place.ts'
 import { ServiceList, WithService } from '../service.tsx'
-import { count, time } from '../words.ts'
+import { count, zonedTime } from '../words.ts'
 
 export function Page({ parts: [tab], query }: PageAddress) {
   const isDevices = tab === 'devices'
@@ -65,7 +65,7 @@ function Devices({ query }: Pick<PageAddress, 'query'>) {
         { head: 'State', isPlain: true, cell: ({ state }) => tagOf(state) },
         {
           head: 'Connection changed',
-          cell: ({ changedMs }) => (changedMs === null ? 'never' : time(changedMs).slice(0, 19)),
+          cell: ({ changedMs }) => (changedMs === null ? 'never' : zonedTime(changedMs)),
         },
         { head: 'Owner', cell: ({ owner }) => owner },
         { head: 'Waiting commands', isNumber: true, cell: (row) => count(row.waitingCommands) },
