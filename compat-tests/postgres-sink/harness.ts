@@ -81,6 +81,8 @@ export class Sink {
   readonly dead: { readonly offset: number; readonly message: string }[] = []
   readonly stored = new Map<string, number>()
   progress: JsonObject = {}
+  /** The records that the sink has counted as written. */
+  written = 0
   /** The number of batches with records that the sink has taken as drafts. */
   drafts = 0
   #usesDrafts = true
@@ -117,6 +119,9 @@ export class Sink {
       },
       report: (progress) => {
         this.progress = progress
+      },
+      countWritten: (records) => {
+        this.written += records
       },
       reject: async ({ origin }, error) => {
         await onReject?.()

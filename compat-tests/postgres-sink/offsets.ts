@@ -26,6 +26,17 @@ export const offsetChecks: Checks = {
     await current.put(row(1))
     await rejects(old.put(row(1), row('bad')), RetriableError)
     deepEqual([await scene.rows('select n from t'), old.dead], [['1'], []])
+    deepEqual([oldest.written, old.written, current.written], [0, 0, 1])
+  },
+
+  async 'a record that changes no row is not counted as written'(scene) {
+    await scene.run('create table t (id int primary key, n int check (n > 0))')
+    await scene.run('insert into t values (1, 1), (2, 1), (3, 1)')
+    const config = { ...UPSERT, 'insert.mode': 'update', 'delete.enabled': 'false' }
+    const sink = await scene.sink(config, { isTolerant: true })
+    const [good, missing, bad] = [1, 9, 2].map((id) => change('u', { id, n: id === 2 ? -1 : 5 }))
+    await sink.put(good!, missing!, bad!, change('d', { id: 3 }))
+    deepEqual([sink.written, await scene.rows('select id from t where n = 5')], [1, ['1']])
   },
 
   async 'a worker that hangs in its transaction does not hold up its successor'(scene) {
@@ -52,6 +63,7 @@ export const offsetChecks: Checks = {
     await rejects(sink.put(row(5)), /"t": new row .* violates check constraint/)
     deepEqual(await scene.rows('select n from t order by n'), ['1', '2'])
     deepEqual(Object.fromEntries(sink.stored), { 't-0': 2, 't-1': 0 })
+    equal(sink.written, 2)
     equal((await scene.sink({}, { partitions: 2 })).next(), 2)
   },
 

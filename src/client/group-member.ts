@@ -33,12 +33,20 @@ const LOST_MEMBERSHIP: ReadonlySet<number> = new Set([
   ErrorCode.ILLEGAL_GENERATION,
 ])
 
+/** Errors after which a member joins with the same id. That fails for one that was replaced. */
+const MUST_JOIN: ReadonlySet<number> = new Set([
+  ErrorCode.REBALANCE_IN_PROGRESS,
+  ErrorCode.FENCED_INSTANCE_ID,
+])
+
 export interface MemberOptions {
   /**
    * True for a service that reads on behalf of others. The member then offers the assignors of all
    * common clients, and as the leader it leaves out missing topics instead of creating them.
    */
   readonly isProxy?: boolean
+  /** Makes it a static member (KIP-345), which takes the place of any other with this id. */
+  readonly instanceId?: string
   /** Called when a heartbeat has shown that the member must join again. */
   readonly onRebalance?: () => void
 }
@@ -51,6 +59,7 @@ export class GroupMember {
   /** A client with its own connections, since JoinGroup and SyncGroup may wait for minutes. */
   readonly #fork: KafkaClient
   readonly #groupId: string
+  readonly #instanceId: string | null
   readonly #options: MemberOptions
   /** The topics and partitions that this member last assigned, if it is the group's leader. */
   #led: { readonly topics: readonly string[]; readonly partitionsOf: PartitionsOf } | undefined
@@ -64,6 +73,7 @@ export class GroupMember {
     this.#client = client
     this.#fork = client.fork()
     this.#groupId = groupId
+    this.#instanceId = options.instanceId ?? null
   }
 
   /**
@@ -110,10 +120,8 @@ export class GroupMember {
   /** Leaves the group, also while `join` is waiting. */
   async leave(): Promise<void> {
     this.#stopHeartbeats()
-    if (this.#memberId === '') return
-    const members = [{ memberId: this.#memberId, groupInstanceId: null }]
-    const request = { groupId: this.#groupId, members }
-    throwIfError(await this.#client.sendToCoordinator(this.#groupId, 'LeaveGroup', request))
+    if (this.#memberId === '' && this.#instanceId === null) return
+    await removeMember(this.#client, this.#groupId, this.#memberId, this.#instanceId)
   }
 
   /** Closes the member's own connections. Without `leave`, it stays until its session ends. */
@@ -151,6 +159,7 @@ export class GroupMember {
       groupId: this.#groupId,
       generationId: this.#generationId,
       memberId: this.#memberId,
+      groupInstanceId: this.#instanceId,
       protocolType: 'consumer',
       protocolName,
       assignments: isLeader ? await this.#assignments(protocolName, joined.members) : [],
@@ -173,6 +182,7 @@ export class GroupMember {
       sessionTimeoutMs: SESSION_TIMEOUT_MS,
       rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
       memberId: this.#memberId,
+      groupInstanceId: this.#instanceId,
       protocolType: 'consumer',
       protocols,
     }
@@ -227,10 +237,11 @@ export class GroupMember {
         groupId: this.#groupId,
         generationId: this.#generationId,
         memberId: this.#memberId,
+        groupInstanceId: this.#instanceId,
       }
       this.#fork.sendToCoordinator(this.#groupId, 'Heartbeat', request).then(
         ({ errorCode }) => {
-          if (this.#isLost(errorCode) || errorCode === ErrorCode.REBALANCE_IN_PROGRESS) {
+          if (this.#isLost(errorCode) || MUST_JOIN.has(errorCode)) {
             this.#rebalances()
           } else if (!this.#mustJoin) {
             this.#beat()
@@ -247,6 +258,17 @@ export class GroupMember {
     this.#stopHeartbeats()
     this.#options.onRebalance?.()
   }
+}
+
+/** Removes a member if the group has it. For a static member, `memberId` may be empty. */
+export async function removeMember(
+  client: KafkaClient,
+  groupId: string,
+  memberId: string,
+  groupInstanceId: string | null,
+): Promise<void> {
+  const request = { groupId, members: [{ memberId, groupInstanceId }] }
+  throwIfError(await client.sendToCoordinator(groupId, 'LeaveGroup', request))
 }
 
 async function existingPartitions(client: KafkaClient, names: readonly string[]) {

@@ -1,6 +1,7 @@
 import { describeAnyGroups } from '../../client/group-descriptions.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { byTopic, partitionKey } from '../../client/topic-partition.ts'
+import { groupOf, sinkIn } from '../connect/runtime/names.ts'
 import { ifKnown } from './outages.ts'
 import { recordsAt } from './record-scan.ts'
 import type { Behind, Offsets } from './sample.ts'
@@ -30,6 +31,8 @@ interface Standstill {
   /** How often the group has lost all its members. */
   stops: number
   memberIds?: readonly string[]
+  /** A running sink may hold records until a file is full, and has notices for its troubles. */
+  isOfSink?: boolean
   /** The recent times at which a member was gone. */
   leavesMs: readonly number[]
 }
@@ -67,7 +70,7 @@ export class StuckPartitions {
     suspects.sort((one, other) => Number(other.latest.hasMembers) - Number(one.latest.hasMembers))
     await Promise.all([
       findRecords(client, suspects, timeMs),
-      countLeaves(client, suspects, timeMs),
+      followMembers(client, suspects, timeMs),
     ])
     return suspects.flatMap((each) => {
       const waitedMs = timeMs - (each.record?.sinceMs ?? timeMs)
@@ -108,7 +111,7 @@ export class StuckPartitions {
 
   #verdictOn(own: Standstill, waitedMs: number, nowMs: number): Wait['verdict'] | undefined {
     const { latest, record, triedMs, stops, leavesMs } = own
-    if (record === undefined) return undefined
+    if (record === undefined || (own.isOfSink && latest.hasMembers)) return undefined
     const mayBeAtEnd = latest.lag === undefined && leavesMs.length < LOOP_LEAVES
     // A group that crashes has members only now and then. One that has left once was stopped.
     const hasTried = triedMs >= STUCK_MS || stops > 1
@@ -148,9 +151,12 @@ async function findRecords(client: KafkaClient, all: readonly Standstill[], nowM
   await Promise.all(reading)
 }
 
-/** Notes when members leave the groups whose offsets say nothing. */
-async function countLeaves(client: KafkaClient, all: readonly Standstill[], nowMs: number) {
-  const unknown = all.filter(({ latest }) => latest.lag === undefined)
+/** Notes when members leave the groups whose offsets say nothing, and which groups are of sinks. */
+async function followMembers(client: KafkaClient, all: readonly Standstill[], nowMs: number) {
+  const unknown = all.filter(
+    ({ latest: { lag, hasMembers, groupId } }) =>
+      lag === undefined || (hasMembers && groupId.startsWith(groupOf(''))),
+  )
   const groups = [...Map.groupBy(unknown, ({ latest }) => latest.groupId)].slice(0, MAX_LOOKUPS)
   const asking = groups.map(async ([groupId, standstills]) => {
     const [group] = (await ifKnown(client, describeAnyGroups(client, [groupId]))) ?? []
@@ -161,6 +167,7 @@ async function countLeaves(client: KafkaClient, all: readonly Standstill[], nowM
       const recent = own.leavesMs.filter((timeMs) => nowMs - timeMs < LOOP_MS)
       own.leavesMs = own.memberIds?.some((id) => !present.has(id)) ? [...recent, nowMs] : recent
       own.memberIds = memberIds
+      own.isOfSink = sinkIn(group) !== undefined
     }
   })
   await Promise.all(asking)

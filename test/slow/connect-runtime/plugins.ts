@@ -80,7 +80,7 @@ export const startNumbers: StartSource = async (context, [stored]) => {
  * Appends a line for each record, and one for each partition that it opens. It rejects the value
  * "reject", with `holds.until` only when that value comes.
  */
-export const startLines: StartSink = async ({ config, reject, state }) => {
+export const startLines: StartSink = async ({ config, reject, state, countWritten }) => {
   const write = (lines: readonly string[]) =>
     appendFileSync(config['file'] ?? '', lines.map((line) => `${line}\n`).join(''))
   const isBad = ({ value }: SinkRecord) => value.value === 'reject'
@@ -105,6 +105,7 @@ export const startLines: StartSink = async ({ config, reject, state }) => {
       write(
         good.map(({ origin, value }) => `${partitionKey(origin)}@${origin.offset} ${value.value}`),
       )
+      countWritten(good.length)
       return positions
     },
     close: async () => undefined,

@@ -240,7 +240,14 @@ class FileSink implements SinkTask {
       // A name may have been taken since it was planned.
       const missing = await this.#missingAmong(some, earlier, areRecovered)
       for (const { place } of some) earlier.delete(place)
-      await Promise.all(missing.map((object) => this.#upload(object)))
+      await Promise.all(
+        missing.map(async (object) => {
+          await this.#upload(object)
+          // The records of a file count with its first object, and not again with their keys.
+          const { key, file } = object
+          if (key === file.plan.objects[0]?.key) this.#context.countWritten(file.count)
+        }),
+      )
     }
     this.#written.files += objects.length
     for (const { body } of objects) this.#written.bytes += body.length

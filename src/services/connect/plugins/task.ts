@@ -138,6 +138,8 @@ export type StartSource = (
 export interface SinkContext extends TaskContext {
   /** Reports a bad record. Resolves once it is skipped or a dead letter, or else rejects. */
   reject(record: SinkRecord, error: DataError): Promise<void>
+  /** Counts records as soon as the target has them for good. Skipped ones do not count. */
+  countWritten(records: number): void
   /**
    * A small state in the cluster, for a sink whose target cannot keep one. It is removed when the
    * `offsetsVersion` changes. `write` rejects with `FencedError` after a takeover.

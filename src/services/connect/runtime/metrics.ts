@@ -43,7 +43,7 @@ const ROWS: readonly Row[] = [
   {
     name: 'ottla_connector_written_records_total',
     type: 'counter',
-    help: 'Records that a source has committed, or that a sink was handed.',
+    help: 'Records that a source has committed, or that a sink has stored in its target.',
     of: ({ progress }) => [[progress.counts.written]],
   },
   {

@@ -2,7 +2,9 @@
 
 import { ErrorCode } from '#protocol'
 import type { Json, JsonObject } from '../../../base/json/json.ts'
+import { hasCode } from '../../../client/broker-error.ts'
 import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
+import { removeMember } from '../../../client/group-member.ts'
 import { deleteGroups, deleteOffsets } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { inOrder, type TopicPartition } from '../../../client/topic-partition.ts'
@@ -11,7 +13,7 @@ import { TOPIC_NAME } from '../plugins/names.ts'
 import type { SourceOffset } from '../plugins/task.ts'
 import type { ConnectorDescription } from './description.ts'
 import type { OffsetTopicEntry } from './entries.ts'
-import { groupOf } from './names.ts'
+import { groupOf, SINK_INSTANCE_ID } from './names.ts'
 import { readEntriesIfAny } from './read-entries.ts'
 import { Writer } from './writer.ts'
 
@@ -67,10 +69,22 @@ export async function alterOffsets(
 export async function resetOffsets(client: KafkaClient, { name, type }: Named): Promise<void> {
   const writer = await Writer.takeOver(client, name)
   if (type === 'sink') {
+    await removeKilledSink(client, name)
     const [refusal] = (await deleteGroups(client, [groupOf(name)])).values()
     if (refusal !== undefined && refusal.code !== ErrorCode.GROUP_ID_NOT_FOUND) throw refusal
   }
   await writer.commit({ entries: writer.entries.removals(['offset', 'input', 'state', 'table']) })
+}
+
+/** Removes the member that a stopped sink leaves in its group if its process was killed. */
+async function removeKilledSink(client: KafkaClient, name: string): Promise<void> {
+  try {
+    await client.withRetries(() => removeMember(client, groupOf(name), '', SINK_INSTANCE_ID))
+  } catch (error) {
+    // These are the answers for a group that does not exist.
+    const codes = [ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.GROUP_ID_NOT_FOUND]
+    if (!codes.some((code) => hasCode(error, code))) throw error
+  }
 }
 
 type SinkChange = TopicPartition & { readonly offset: number | null }
@@ -87,6 +101,7 @@ async function alterGroup(client: KafkaClient, name: string, changes: readonly S
     throw new HttpError(400, `The topic ${unknown.topic} has no partition ${unknown.partition}`)
   }
   const writer = await Writer.takeOver(client, name)
+  await removeKilledSink(client, name)
   const groupId = groupOf(name)
   const set = known.flatMap(({ offset, ...each }) => (offset === null ? [] : { offset, ...each }))
   await commitOffsets(client, { groupId }, set)

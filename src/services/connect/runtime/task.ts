@@ -50,7 +50,7 @@ export interface Task extends LiveSettings {
 export type Counts = {
   /** The records read from the source, or from the topics of a sink. */
   read: number
-  /** The records that a source has committed, or that a sink was handed. */
+  /** The records that a source has committed, or that a sink has stored in its target. */
   written: number
   /** The bytes of the keys and values in Kafka. */
   bytes: number

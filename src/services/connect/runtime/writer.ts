@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
-import type { OffsetToCommit } from '../../../client/committed-offsets.ts'
+import type { Committer, OffsetToCommit } from '../../../client/committed-offsets.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ProducerOptions, RecordToSend } from '../../../client/producer.ts'
 import {
@@ -18,6 +18,8 @@ export interface Commit {
   readonly entries?: readonly OffsetTopicEntry[]
   /** The offsets to commit to the connector's group. */
   readonly offsets?: readonly OffsetToCommit[]
+  /** The member of that group which commits them. */
+  readonly committer?: Committer
 }
 
 /** Resolves when there is room for the records. */
@@ -77,10 +79,10 @@ export class Writer {
     const send: Send = async (records) => void (await producer.sendAll(records))
     await producer.begin()
     try {
-      const { entries = [], offsets = [] } = await fill(send)
+      const { entries = [], offsets = [], committer } = await fill(send)
       const records = entries.map((entry) => this.entries.recordOf(entry))
       await send(records)
-      await producer.sendOffsets({ groupId: groupOf(this.#connector) }, offsets)
+      await producer.sendOffsets(committer ?? { groupId: groupOf(this.#connector) }, offsets)
       await producer.commit()
       for (const record of records) this.entries.apply(record)
     } catch (error) {

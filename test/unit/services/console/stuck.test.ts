@@ -1,6 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { commitOffsets, committedOffsets } from '../../../../src/client/committed-offsets.ts'
+import { GroupMember } from '../../../../src/client/group-member.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { ANYBODY } from '../../../../src/http/listener-security.ts'
 import { readOffsets } from '../../../../src/services/console/sample.ts'
@@ -84,6 +85,22 @@ describe('the overview', () => {
     }
     await member.leave()
     expect(await pass(20)).toMatch(/^is stuck in t-1 at offset 3:/)
+  })
+
+  it('calls no sink stuck, which may hold records until a file is full', async () => {
+    const { client, write, pass, traffic } = await scene()
+    await write(0, 5, LONG_AGO)
+    for (const instanceId of ['ottla-sink', 'other']) {
+      const member = new GroupMember(client, `connect-${instanceId}`, { instanceId })
+      onTestFinished(() => member.close())
+      await member.join(['t'])
+      await commitOffsets(client, member.committer, [{ topic: 't', partition: 0, offset: 1 }])
+    }
+    await pass(80)
+    expect(traffic()).toMatchObject({
+      alerts: [{ place: ['groups', 'connect-other'] }],
+      doubts: [],
+    })
   })
 
   it('watches before anybody opens it, but uses up no fault of a test unasked', async () => {

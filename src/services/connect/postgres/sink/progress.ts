@@ -2,7 +2,7 @@
 
 import { RESTART } from '../../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../../notices/notice.ts'
-import type { TaskContext } from '../../plugins/task.ts'
+import type { SinkContext } from '../../plugins/task.ts'
 import type { Ready } from './draft.ts'
 import { shown } from './names.ts'
 import type { Change } from './target.ts'
@@ -22,7 +22,7 @@ const WHY_SKIPPED = {
 export class Progress {
   /** The topics with several partitions, as far as the task has opened them. */
   readonly partitionedTopics = new Set<string>()
-  readonly #context: TaskContext
+  readonly #context: SinkContext
   readonly #counts = {
     skippedDeletes: 0,
     skippedTruncates: 0,
@@ -31,17 +31,21 @@ export class Progress {
   readonly #warned = new Map<Warning, Set<string>>()
   #notices: Notice[] = []
 
-  constructor(context: TaskContext) {
+  constructor(context: SinkContext) {
     this.#context = context
   }
 
+  /** Notes a committed transaction. `unmatched` counts its updates that have found no row. */
   add(done: Ready['entries'], unmatched: number): void {
+    let changes = 0
     for (const { outcome } of done) {
+      if (isChange(outcome)) changes++
       if (outcome === 'delete') this.#skip('skippedDeletes', 1)
       else if (outcome === 'truncate') this.#skip('skippedTruncates', 1)
       else if (isChange(outcome) && this.isUnordered(outcome))
         this.warn(outcome.table, null, 'unorderedTruncate')
     }
+    this.#context.countWritten(changes - unmatched)
     if (unmatched > 0) this.#skip('updatesWithoutRow', unmatched)
     this.#report()
   }

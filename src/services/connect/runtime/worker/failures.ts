@@ -11,12 +11,15 @@ import { type Failure, JobError } from '../../../jobs/messages.ts'
 import { isTemporary } from '../../../jobs/temporary-errors.ts'
 import { ConnectError, FencedError, RetriableError } from '../../errors.ts'
 
-/** These errors mean that a topic or transaction is gone. The next start finds the cause. */
+/** These errors mean that a topic, transaction or member is gone. The next start finds why. */
 const GONE: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.UNKNOWN_TOPIC_ID,
   ErrorCode.PRODUCER_FENCED,
   ErrorCode.INVALID_PRODUCER_EPOCH,
+  ErrorCode.UNKNOWN_MEMBER_ID,
+  ErrorCode.ILLEGAL_GENERATION,
+  ErrorCode.FENCED_INSTANCE_ID,
 ])
 
 /** These are faults of the worker or a broker, which no change to a connector would mend. */

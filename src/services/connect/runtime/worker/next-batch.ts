@@ -19,10 +19,6 @@ export class NextBatch {
     this.#draft = sink.draft?.()
   }
 
-  get length(): number {
-    return this.#drafted.length + this.#others.length
-  }
-
   add(raw: ReceivedRecord, record: SinkRecord): void {
     if (this.#draft?.add(record)) {
       this.#drafted.push(raw)

@@ -6,7 +6,8 @@ import {
   type TopicPartition,
 } from '../../../../client/topic-partition.ts'
 import { MINUTE_MS } from '../../../../config/keys/row.ts'
-import { RESET_OFFSETS, SET_OFFSETS } from '../../../notices/choices.ts'
+import { RESET_OFFSETS, RESTART, SET_OFFSETS } from '../../../notices/choices.ts'
+import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import { ConnectError } from '../../errors.ts'
 import type { OpenedPartition, SinkTask } from '../../plugins/task.ts'
 import { RESET_KEY } from '../../validation/client-overrides.ts'
@@ -14,6 +15,7 @@ import type { OffsetTopicEntry } from '../entries.ts'
 import { groupOf } from '../names.ts'
 import { isolationOf } from './client-options.ts'
 import type { RunContext } from './run.ts'
+import type { SinkMembership } from './sink-membership.ts'
 import type { NewStart, SinkTables } from './sink-tables.ts'
 import type { InputPartition } from './subscription.ts'
 
@@ -24,7 +26,7 @@ interface Input extends InputPartition, OpenedPartition {
   end: number
 }
 
-/** Offsets are committed again this often, because a group without members lets them expire. */
+/** Offsets are committed again this often, so that they outlast a long stop of the sink. */
 const RENEWAL_MS = 60 * MINUTE_MS
 
 export const HOW_TO_MOVE = 'stop the connector, change or reset its offsets, and resume it'
@@ -36,13 +38,15 @@ export const HOW_TO_MOVE = 'stop the connector, change or reset its offsets, and
 export class SinkPositions {
   readonly #run: RunContext
   readonly #tables: SinkTables
+  readonly #membership: SinkMembership
   readonly #inputs = new Map<string, Input>()
   readonly #topics = new Set<string>()
   #renewedMs: number
 
-  constructor(run: RunContext, tables: SinkTables) {
+  constructor(run: RunContext, tables: SinkTables, membership: SinkMembership) {
     this.#run = run
     this.#tables = tables
+    this.#membership = membership
     this.#renewedMs = run.context.clock.monotonicMs()
   }
 
@@ -84,6 +88,7 @@ export class SinkPositions {
     await writer.commit({
       entries: [...entries, ...this.#tables.changes()],
       offsets: inputs.map(toCommit),
+      committer: this.#membership.committer,
     })
     const opened = inputs.map(({ topic, partition, offsetsVersion }) => ({
       topic,
@@ -122,7 +127,8 @@ export class SinkPositions {
     this.#topics.clear()
     if (due.length + entries.length === 0) return
     for (const input of due) input.committed = input.offset
-    await writer.commit({ entries, offsets: due.map(toCommit) })
+    const { committer } = this.#membership
+    await writer.commit({ entries, offsets: due.map(toCommit), committer })
   }
 
   get progress(): Iterable<Position & { readonly end: number }> {
@@ -150,7 +156,7 @@ export class SinkPositions {
     committed: CommittedOffset | undefined,
     entries: OffsetTopicEntry[],
   ) {
-    const { writer, task, client } = this.#run
+    const { writer, task, client, context, reporter } = this.#run
     const { topic, partition, topicId } = input
     const id = { topic, partition }
     const known = writer.entries.get('input', id)
@@ -163,6 +169,7 @@ export class SinkPositions {
     const goesOn = isOwnOffset || (committed === undefined && isSameJob)
     if (goesOn && isSameJob && !isSameTopic) throw recreated(input)
     const isKept = goesOn && isSameTopic
+    if (isKept && committed === undefined) reporter.add(offsetsAreGone(groupOf(context.name)))
     const offsetsVersion = isKept ? String(version) : client.world.random.bytes(8).toString('hex')
     if (!isKept || !isSameJob) {
       entries.push({ kind: 'input', id, value: { offsetsVersion, topicId, jobId: task.jobId } })
@@ -174,6 +181,16 @@ export class SinkPositions {
       offset: isOwnOffset && !isSameTopic ? undefined : committed?.offset,
     }
   }
+}
+
+/** A deletion cannot be told from an expiry, after which a replay would repeat rows unasked. */
+function offsetsAreGone(groupId: string): Notice {
+  return noticeOf('advice', {
+    subject: groupId,
+    text: `Offsets of the group ${groupId} were deleted or have expired. The sink goes on after what its target has, and repeats nothing. To read the records again, ${HOW_TO_MOVE}`,
+    choices: [RESET_OFFSETS, RESTART],
+    until: 'you restart, stop or change the connector',
+  })
 }
 
 function recreated({ topic }: TopicPartition): ConnectError {

@@ -13,6 +13,7 @@ import { DeadLetters } from './dead-letters.ts'
 import { NextBatch } from './next-batch.ts'
 import { OriginalRecords } from './original-records.ts'
 import type { RunContext } from './run.ts'
+import { SinkMembership } from './sink-membership.ts'
 import { SinkPositions } from './sink-positions.ts'
 import { OutOfRange, type ReadResult, SinkReader } from './sink-reader.ts'
 import { SinkTables } from './sink-tables.ts'
@@ -39,6 +40,7 @@ class SinkRun {
   readonly #run: RunContext
   readonly #subscription: Subscription
   readonly #tables: SinkTables
+  readonly #membership: SinkMembership
   readonly #positions: SinkPositions
   readonly #reader: SinkReader
   readonly #deadLetters:
@@ -50,11 +52,12 @@ class SinkRun {
 
   constructor(run: RunContext) {
     const { isTolerant, deadLetters } = run.task.plan.errors
-    const { client, writer, context } = run
+    const { client, writer, context, reporter } = run
     this.#run = run
     this.#subscription = new Subscription(run)
     this.#tables = new SinkTables(run)
-    this.#positions = new SinkPositions(run, this.#tables)
+    this.#membership = new SinkMembership(run)
+    this.#positions = new SinkPositions(run, this.#tables, this.#membership)
     this.#reader = new SinkReader(client, isolationOf(context.config))
     this.#deadLetters =
       isTolerant && deadLetters
@@ -64,6 +67,10 @@ class SinkRun {
     this.context = {
       ...context,
       reject: (record, error) => this.#reject(record, error),
+      countWritten: (records) => {
+        reporter.counts.written += records
+        reporter.changed()
+      },
       state: {
         read: ({ topic, partition }) => writer.entries.get('state', { topic, partition }),
         write: (states) => {
@@ -90,19 +97,21 @@ class SinkRun {
       reporter.start()
       for (let isBusy = true; !stopping.aborted;) isBusy = await this.#step(sink, isBusy)
       await this.#putNothing(sink)
+      await this.#positions.commit()
     } catch (error) {
       await Promise.allSettled([this.#positions.commit()])
       throw error
     } finally {
       this.#reader.close()
+      await this.#membership.leave()
     }
-    await this.#positions.commit()
   }
 
   /** Resolves to whether there was something to read. */
   async #step(sink: SinkTask, wasBusy: boolean): Promise<boolean> {
     const { context, conversion, reporter, stopping } = this.#run
     const { clock } = context
+    await this.#membership.stay()
     const waitMs = Math.min(wasBusy ? SETTLE_MS : IDLE_MS, this.#refreshMs - clock.monotonicMs())
     const read = await this.#reader.read(Math.max(1, waitMs)).catch(async (error: unknown) => {
       await this.#putNothing(sink)
@@ -113,7 +122,6 @@ class SinkRun {
     const batch = new NextBatch(sink, conversion)
     const { positions, failure } = await this.#convert(read, batch)
     this.#positions.stored(await batch.put(positions))
-    reporter.counts.written += batch.length
     if (failure !== undefined) {
       await this.#putNothing(sink)
       throw failure
@@ -141,6 +149,7 @@ class SinkRun {
     const partitions = await this.#subscription.partitions()
     const fresh = partitions.filter((each) => !this.#positions.isOpen(each))
     if (fresh.length > 0 && !stopping.aborted) {
+      await this.#membership.subscribe(partitions)
       this.#reader.add(await this.#positions.open(fresh, sink))
       this.#changedMs = context.clock.monotonicMs()
     }

@@ -38,6 +38,7 @@ it('puts each record in exactly one file, whatever happens to the workers', asyn
     const removed = new Set<number>()
     let state: JsonObject | undefined
     let committed = 0
+    let written = 0
     for (const now of [...runs, { ...runs[0]!, ...LAST }]) {
       let { writes } = now
       for (const offset of now.compacted) removed.add(offset)
@@ -63,6 +64,9 @@ it('puts each record in exactly one file, whatever happens to the workers', asyn
       }
       const sink = await sinkOf(config, {
         openStore: async () => store as ObjectStore,
+        countWritten: (records) => {
+          written += records
+        },
         state: {
           read: ({ partition }) => (partition === 0 ? state : undefined),
           async write([entry]) {
@@ -85,6 +89,9 @@ it('puts each record in exactly one file, whatever happens to the workers', asyn
         if (!(error instanceof FencedError || error instanceof RetriableError)) throw error
       }
     }
+    const values = [...objects].filter(([key]) => !/\.(keys|headers)\./.test(key))
+    const tombstones = [...objects].filter(([key]) => key.includes('tombstone'))
+    expect(written).toBe([...values, ...tombstones].flatMap((file) => numbersIn(...file)).length)
     for (const all of [objects, new Map([...objects, ...late])]) {
       const expectOnce = (areKeys: boolean) => {
         const files = [...all].filter(([key]) => key.includes('.keys.') === areKeys)

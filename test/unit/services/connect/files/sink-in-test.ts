@@ -71,6 +71,7 @@ export function sinkOf(config: Config, more: Partial<SinkContext> = {}, maxWaiti
     openStore: openObjectStore,
     report: () => undefined,
     reject: (_, error) => Promise.reject(error),
+    countWritten: () => undefined,
     state: connectorInMemory().state,
     ...more,
   }
