@@ -180,6 +180,9 @@ export class SharePartition {
       this.#confirming ??= this.#compare()
       await this.#confirming
       this.#requireOpen()
+    } else if (this.#subscription !== undefined) {
+      // A subscription has no members, so it can be reset between any two requests.
+      return
     }
     this.#confirmedAtMs = clock.monotonicMs()
   }
