@@ -65,6 +65,7 @@ export interface FieldShare {
   readonly repeatShare: number | null
 }
 
+/** The counts are those of the sample. The topic has at least as many. */
 export interface KeysData {
   readonly distinct: number
   readonly recordsWithoutKey: number
@@ -123,6 +124,11 @@ export function noteOn({ nullShare, isConstant, repeatShare }: FieldShare): stri
   if (isConstant) return 'always the same'
   if (nullShare >= 0.5) return `null in ${percent(nullShare)}`
   return repeatShare !== null && repeatShare >= 0.9 ? 'repeats per key' : ''
+}
+
+/** Returns the words that mark a count as one of the sample. They are empty if that is the topic. */
+export function inSample({ isWhole, partitionsWithoutLeader }: SampleData): string {
+  return isWhole && partitionsWithoutLeader.length === 0 ? '' : ' in the sample'
 }
 
 /** Describes the sample in words that complete "measured on …". */

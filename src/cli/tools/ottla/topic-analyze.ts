@@ -3,6 +3,7 @@ import { MIB } from '../../../config/keys/row.ts'
 import { startWorker } from '../../../env/node/process/worker-process.ts'
 import { analyzeTopic } from '../../../services/analysis/analyze.ts'
 import {
+  inSample,
   noteOn,
   percent,
   sampleText,
@@ -120,19 +121,21 @@ function fields({ fields, values, sample }: TopicAnalysis, isAll: boolean): Part
     table(['field', ' share', 'bytes per record', 'note'], rows, none),
     ...(rows.length < fields.length ? [`${fields.length - rows.length} more with --all`] : []),
     ...(values.decoded > 0 ? ['estimated from the decoded values'] : []),
-    ...(values.other > 0 && rows.length > 0 ? [`values that are left out: ${values.other}`] : []),
+    ...(values.other > 0 && rows.length > 0
+      ? [`values${inSample(sample)} that are left out: ${values.other}`]
+      : []),
   ]
 }
 
-function keys({ keys, values }: TopicAnalysis): Parts {
+function keys({ keys, values, sample }: TopicAnalysis): Parts {
   const rows = keys.mostFrequent.map(({ key, share, records }) => [
     key === '' ? '(empty)' : key,
     aligned(share, 'share'),
     records,
   ])
   return [
-    facts('keys', [
-      ['distinct', keys.distinct],
+    facts(`keys${inSample(sample)}`, [
+      [`distinct${inSample(sample)}`, keys.distinct],
       ['records without one', keys.recordsWithoutKey],
       ['tombstones', values.tombstones],
     ]),

@@ -92,6 +92,11 @@ describe('ottla topic analyze', () => {
     },
   )
 
+  it('says of a count of keys that it is that of a sample', async () => {
+    expect((await run('orders --sample 200')).stdout).toMatch(/^ +distinct in the sample +\d+$/m)
+    expect((await run('orders')).stdout).not.toContain('in the sample')
+  })
+
   it('foretells zstd for a large record that repeats itself from afar', async () => {
     await create('large')
     await create('large-packed -c compression.type=zstd')

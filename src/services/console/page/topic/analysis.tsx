@@ -1,5 +1,11 @@
 import { useEffect, useState } from 'preact/hooks'
-import { noteOn, percent, sampleText, type TopicAnalysis } from '../../../analysis/report.ts'
+import {
+  inSample,
+  noteOn,
+  percent,
+  sampleText,
+  type TopicAnalysis,
+} from '../../../analysis/report.ts'
 import { get, type Loaded } from '../loading.ts'
 import { Facts, Table, Trouble } from '../parts.tsx'
 import { pathOf } from '../place.ts'
@@ -93,18 +99,20 @@ function Fields({ analysis: { fields, values, sample } }: Analyzed) {
         ]}
       />
       {fields.length > 0 && values.other > 0 && (
-        <p class="dim">Values that are left out: {count(values.other)}</p>
+        <p class="dim">
+          Values{inSample(sample)} that are left out: {count(values.other)}
+        </p>
       )}
     </>
   )
 }
 
-function Sizes({ analysis: { sizes } }: Analyzed) {
+function Sizes({ analysis: { sizes, sample } }: Analyzed) {
   const rows = Object.entries(sizes)
   const figures = ['mean', 'median', 'p90', 'p99', 'max'] as const
   return (
     <>
-      <h2>Sizes before compression</h2>
+      <h2>Sizes{inSample(sample)}, before compression</h2>
       <Table
         rows={rows}
         keyOf={([part]) => part}
@@ -150,13 +158,17 @@ function Savings({ analysis: { compression, compaction, sample } }: Analyzed) {
   )
 }
 
-function Keys({ analysis: { keys, values } }: Analyzed) {
+function Keys({ analysis: { keys, values, sample } }: Analyzed) {
+  const scope = inSample(sample)
   return (
     <>
-      <h2>Keys</h2>
+      <h2>Keys{scope}</h2>
+      {scope !== '' && (
+        <p class="dim">These are counts of {sampleText(sample)}. The topic may have many more.</p>
+      )}
       <Facts
         of={{
-          Distinct: count(keys.distinct),
+          [`Distinct${scope}`]: count(keys.distinct),
           'Records without one': count(keys.recordsWithoutKey),
           Tombstones: count(values.tombstones),
         }}
@@ -164,7 +176,7 @@ function Keys({ analysis: { keys, values } }: Analyzed) {
       <Table
         rows={keys.mostFrequent}
         keyOf={(each) => keys.mostFrequent.indexOf(each)}
-        empty="No key comes twice."
+        empty={`No key comes twice${scope}.`}
         columns={[
           { head: 'Most frequent', cell: ({ key }) => key || '(empty)' },
           { head: 'Share', cell: ({ share }) => <Share of={share} /> },
