@@ -101,7 +101,7 @@ export function Editor({ linked }: { readonly linked: string | null }) {
       {isRunning && <Progress reading={run.reading} />}
       {run && outcome && 'error' in outcome && <Failure sql={run.sql} error={outcome.error} />}
       {run && outcome && 'result' in outcome && (
-        <Result key={run.startMs} result={outcome.result} seconds={run.seconds ?? 0} />
+        <Result key={run.startMs} {...outcome} sql={run.sql} seconds={run.seconds ?? 0} />
       )}
     </>
   )

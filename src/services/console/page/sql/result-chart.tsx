@@ -3,8 +3,9 @@ import type { ResultData } from '../../../sql/data.ts'
 import { roundedUp } from '../chart.tsx'
 import { type Options, Select } from '../inputs.tsx'
 import { amount, count } from '../words.ts'
-import { isNumber, isTime, textOf } from './cells.ts'
-import { type Axes, type Dot, likelyAxes, numberOf, seriesOf } from './series.ts'
+import { isNumber, isTime } from './cells.ts'
+import { measuresIn } from './measures.ts'
+import { type Axes, type Dot, labelOf, likelyAxes, likelyBy, numberOf, seriesOf } from './series.ts'
 
 interface PlotProps {
   readonly result: ResultData
@@ -16,30 +17,58 @@ const MAX_BARS = 25
 const MAX_LINES = 6
 
 /** Draws a result as lines over a time or over many numbers, and otherwise as bars. */
-export function ResultChart({ result }: { readonly result: ResultData }) {
+export function ResultChart({
+  result,
+  sql,
+}: {
+  readonly result: ResultData
+  readonly sql: string
+}) {
   const { columns, rows } = result
-  const [axes, setAxes] = useState(() => likelyAxes(result))
+  const isMeasure = useMemo(() => measuresIn(sql), [sql])
+  const [axes, setAxes] = useState(() => likelyAxes(result, isMeasure))
   const [across, up] = [columns[axes.x], columns[axes.y]]
   if (across === undefined || up === undefined || rows.length === 0) return null
   const hasLines = isTime(across) || (isNumber(across) && rows.length > MAX_BARS)
   const all = columns.map(({ name }, at) => [String(at), name] as const)
-  const choice = (axis: keyof Axes, label: string, options: Options) => (
-    <Select
-      aria-label={label}
-      options={options}
-      state={[String(axes[axis]), (at) => setAxes({ ...axes, [axis]: Number(at) })]}
-    />
-  )
+  const choice = (axis: 'x' | 'y', label: string, options: Options) => {
+    const choose = (at: string) => {
+      const chosen = { ...axes, [axis]: Number(at) }
+      setAxes({ ...chosen, by: likelyBy(result, chosen, isMeasure) })
+    }
+    return <Select aria-label={label} options={options} state={[String(axes[axis]), choose]} />
+  }
   const numbers = all.filter((_, at) => columns[at] !== undefined && isNumber(columns[at]))
-  const groups = all.map(([at, name]) => [at, `a line per ${name}`] as const)
   return (
     <figure class={hasLines ? 'chart' : 'chart with-bars'} aria-label="Chart">
       <figcaption>
         {choice('y', 'Value', numbers)} <span class="dim">by</span> {choice('x', 'Axis', all)}{' '}
-        {hasLines && choice('by', 'Lines', [['-1', 'one line'], ...groups])}
+        <Split {...{ result, axes, hasLines }} choose={(by) => setAxes({ ...axes, by })} />
       </figcaption>
       {hasLines ? <Lines result={result} axes={axes} /> : <Bars result={result} axes={axes} />}
     </figure>
+  )
+}
+
+interface SplitProps extends PlotProps {
+  readonly hasLines: boolean
+  readonly choose: (by: readonly number[]) => void
+}
+
+/** The choice of `Axes.by`: no column, any other column, or the several that were guessed. */
+function Split({ result: { columns }, axes: { x, y, by }, hasLines, choose }: SplitProps) {
+  const others = [...columns.keys()].filter((at) => at !== x && at !== y).map((at) => [at])
+  if (others.length === 0) return null
+  const [none, lead] = hasLines ? ['one line', 'a line per'] : ['alone', 'and']
+  const choices = [[], ...others, ...(by.length > 1 ? [by] : [])]
+  const textOf = (some: readonly number[]) =>
+    some.length === 0 ? none : `${lead} ${some.map((at) => columns[at]?.name).join(', ')}`
+  return (
+    <Select
+      aria-label={hasLines ? 'Lines' : 'Further labels'}
+      options={choices.map((some) => [some.join(), textOf(some)])}
+      state={[by.join(), (key) => choose(choices.find((some) => some.join() === key) ?? [])]}
+    />
   )
 }
 
@@ -49,7 +78,7 @@ function rangeOf(values: readonly number[]): readonly [bottom: number, top: numb
   return [least < 0 ? -roundedUp(-least) : 0, most > 0 || least === 0 ? roundedUp(most) : 0]
 }
 
-function Bars({ result: { rows }, axes: { x, y } }: PlotProps) {
+function Bars({ result: { rows }, axes: { x, y, by } }: PlotProps) {
   const shown = rows.slice(0, MAX_BARS)
   const values = shown
     .map((row) => numberOf(row[y]))
@@ -61,7 +90,7 @@ function Bars({ result: { rows }, axes: { x, y } }: PlotProps) {
       <div class="bars">
         {shown.map((row, at) => (
           <>
-            <bdi title={textOf(row[x])}>{textOf(row[x])}</bdi>
+            <bdi title={labelOf(row, [x, ...by])}>{labelOf(row, [x, ...by])}</bdi>
             <svg viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">
               <rect
                 x={share(Math.min(0, values[at] ?? 0) - bottom)}

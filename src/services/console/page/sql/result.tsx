@@ -11,9 +11,12 @@ const DOWNLOAD_MS = 60_000
 
 export function Result({
   result,
+  sql,
   seconds,
 }: {
   readonly result: ResultData
+  /** The query that has given the result. */
+  readonly sql: string
   readonly seconds: number
 }) {
   const { columns, rows, isTruncated, notices } = result
@@ -38,7 +41,7 @@ export function Result({
       {notices.map((notice) => (
         <p class="warning">{notice}</p>
       ))}
-      <ResultChart result={result} />
+      <ResultChart result={result} sql={sql} />
       <Table
         rows={[...rows.entries()]}
         keyOf={([at]) => at}

@@ -5,9 +5,12 @@ import { isNumber, isTime, textOf } from './cells.ts'
 export interface Axes {
   readonly x: number
   readonly y: number
-  /** The column that splits the rows into series: each of its values gets a line. */
-  readonly by: number
+  /** The columns that name a bar together with `x`, or whose values each get a line. */
+  readonly by: readonly number[]
 }
+
+/** Reports whether the column of this name has an aggregate. */
+type IsMeasure = (column: string) => boolean
 
 export interface Dot {
   readonly x: number
@@ -25,14 +28,55 @@ export interface Series {
 /** Matches the numeric columns that every record has. A chart of these is rarely wanted. */
 const OF_RECORDS = /^_?(partition|offset)$/
 
-/** Guesses the axes: the last numeric column, over the first time column or the first other. */
-export function likelyAxes({ columns, rows }: ResultData): Axes {
-  const y = columns.findLastIndex((each) => isNumber(each) && !OF_RECORDS.test(each.name))
-  const time = columns.findIndex(isTime)
-  const x = time >= 0 ? time : columns.findIndex((_, at) => at !== y)
-  const repeats = new Set(rows.map((row) => textOf(row[x]))).size < rows.length
-  const by = columns.findIndex(({ type }, at) => at !== x && type === 'VARCHAR')
-  return { x, y: y >= 0 ? y : columns.findLastIndex(isNumber), by: repeats ? by : -1 }
+/** A bar or a line is named by at most this many columns besides the axis. */
+const MAX_BY = 3
+
+/**
+ * Guesses the axes: the last figure that the query computes, or else the last numeric column, over
+ * the first time column or the first other.
+ */
+export function likelyAxes(result: ResultData, isMeasure: IsMeasure): Axes {
+  const { columns } = result
+  const [y = -1] = [
+    columns.findLastIndex((each) => isNumber(each) && isMeasure(each.name)),
+    columns.findLastIndex((each) => isNumber(each) && !OF_RECORDS.test(each.name)),
+    columns.findLastIndex(isNumber),
+  ].filter((at) => at >= 0)
+  const [x = -1] = [
+    columns.findIndex((each) => isTime(each) && !isMeasure(each.name)),
+    columns.findIndex((each, at) => at !== y && !isMeasure(each.name)),
+    columns.findIndex((_, at) => at !== y),
+  ].filter((at) => at >= 0)
+  return { x, y, by: likelyBy(result, { x, y }, isMeasure) }
+}
+
+/**
+ * Returns the columns that tell rows with the same `x` apart: the other keys of a grouping, or in
+ * a result without one the first text.
+ */
+export function likelyBy(
+  { columns, rows }: ResultData,
+  { x, y }: Omit<Axes, 'by'>,
+  isMeasure: IsMeasure,
+): number[] {
+  const others = [...columns.entries()].filter(([at]) => at !== x && at !== y)
+  const candidates = columns.some(({ name }) => isMeasure(name))
+    ? others.filter(([, { name }]) => !isMeasure(name))
+    : others.filter(([, { type }]) => type === 'VARCHAR').slice(0, 1)
+  const by: number[] = []
+  const countLabels = (...more: number[]) =>
+    new Set(rows.map((row) => labelOf(row, [x, ...by, ...more]))).size
+  let labels = countLabels()
+  for (const [at] of candidates.slice(0, MAX_BY)) {
+    const before = labels
+    labels = countLabels(at)
+    if (labels > before) by.push(at)
+  }
+  return by
+}
+
+export function labelOf(row: readonly Cell[], columns: readonly number[]): string {
+  return columns.map((at) => textOf(row[at])).join(' · ')
 }
 
 /** Converts a cell to a position on an axis, or to NaN. A time without a zone counts as UTC. */
@@ -48,7 +92,7 @@ export function seriesOf({ rows }: ResultData, { x, y, by }: Axes): Series[] {
   for (const row of rows) {
     const dot = { x: numberOf(row[x]), y: numberOf(row[y]), label: textOf(row[x]) }
     if (!Number.isFinite(dot.x) || !Number.isFinite(dot.y)) continue
-    const name = by < 0 ? '' : textOf(row[by])
+    const name = labelOf(row, by)
     const dots = all.get(name) ?? []
     all.set(name, dots)
     dots.push(dot)
