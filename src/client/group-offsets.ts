@@ -3,7 +3,7 @@ import type { GroupDescription, MemberDescription } from './group-descriptions.t
 import type { KafkaClient } from './kafka-client.ts'
 import { OffsetTime, offsetsAt } from './offsets.ts'
 import { knownOffsets } from './partial-reads.ts'
-import { ledIn } from './partition-sizes.ts'
+import { bordersOf, ledIn } from './partition-sizes.ts'
 import { type ShareProgress, shareOffsets } from './share-offsets.ts'
 import { startingPoints } from './starting-points.ts'
 import { inOrder, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
@@ -163,6 +163,31 @@ export async function plannedOffsets(
     ...(isMoved ? await withinLogs(client, moved) : moved),
     ...(await startingPoints(client, missing, 'latest')),
   ]
+}
+
+/** A planned offset, with what it means for the group. */
+export interface OffsetMove extends Position {
+  /** The group's offset before the reset, or undefined if it has none. */
+  readonly current: number | undefined
+  readonly endOffset: number
+  /** How many records the group skips. It is negative if the group reads records again. */
+  readonly distance: number
+}
+
+/** Measures a reset. Without an offset in the log, a group stands before the oldest record. */
+export async function movesTo(
+  client: KafkaClient,
+  planned: readonly Position[],
+  before: readonly GroupPosition[],
+): Promise<OffsetMove[]> {
+  const offsets = new Map(before.map((each) => [partitionKey(each), each.offset]))
+  const borders = await bordersOf(client, planned)
+  return planned.map((each) => {
+    const current = offsets.get(partitionKey(each))
+    const { startOffset = 0, endOffset = 0 } = borders.get(partitionKey(each)) ?? {}
+    const from = Math.min(Math.max(current ?? 0, startOffset), endOffset)
+    return { ...each, current, endOffset, distance: each.offset - from }
+  })
 }
 
 export async function withinLogs(

@@ -4,13 +4,19 @@ import { groupLags } from '../../../client/group-lags.ts'
 import {
   type Destination,
   firstProblem,
+  movesTo,
   plannedOffsets,
   wholeProgress,
 } from '../../../client/group-offsets.ts'
 import { deleteGroups, listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { asOutage, knownGroups } from '../../../client/partial-reads.ts'
-import { inOrder, partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
+import {
+  inOrder,
+  type Position,
+  partitionKey,
+  type TopicPartition,
+} from '../../../client/topic-partition.ts'
 import { describeTopics } from '../../../client/topics.ts'
 import { totalLag } from '../../../client/uncommitted-lag.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
@@ -81,7 +87,7 @@ export const command: ClientCommand = {
           doc: 'a topic (default: all with committed offsets); repeatable',
         },
         partition: { short: 'p', argument: 'N,…', doc: 'only these partitions of the topic' },
-        'dry-run': { doc: 'only show the new offsets' },
+        'dry-run': { doc: 'only show the new offsets, and how many records they skip or repeat' },
       },
       async run(client, options, context) {
         const [groupId = ''] = options.words
@@ -92,10 +98,9 @@ export const command: ClientCommand = {
         ).catch((error: unknown) => {
           throw error instanceof RangeError ? new ToolFailure(error.message) : error
         })
-        if (!options.has('dry-run')) {
-          await requireEmpty(client, groupId)
-          await commitOffsets(client, { groupId }, positions)
-        }
+        if (options.has('dry-run')) return preview(client, groupId, positions)
+        await requireEmpty(client, groupId)
+        await commitOffsets(client, { groupId }, positions)
         return table(
           ['topic', 'partition', 'offset'],
           inOrder(positions).map(({ topic, partition, offset }) => [topic, partition, offset]),
@@ -160,6 +165,18 @@ async function description(
   return failingIf(open.length > 0, output, options, context)
 }
 
+async function preview(client: KafkaClient, groupId: string, positions: readonly Position[]) {
+  const moves = await movesTo(client, positions, await committedOffsets(client, groupId))
+  return table(
+    ['topic', 'partition', 'offset', 'skips', 'repeats'],
+    inOrder(moves).map(({ topic, partition, offset, distance }) => [
+      ...[topic, partition, offset],
+      ...[distance, -distance].map((records) => Math.max(0, records)),
+    ]),
+    'no partitions',
+  )
+}
+
 async function requireEmpty(client: KafkaClient, groupId: string): Promise<void> {
   const [listed] = (await listGroups(client)).filter((each) => each.groupId === groupId)
   if (listed === undefined) return
@@ -191,12 +208,17 @@ async function partitionsFor(
   groupId: string,
   options: ParsedOptions,
 ): Promise<readonly TopicPartition[]> {
-  const topics = options.all('topic')
-  if (topics.length === 0) {
-    const committed = await committedOffsets(client, groupId)
-    if (committed.length > 0) return committed
+  if (options.has('topic')) return partitionsOf(client, options.all('topic'))
+  const committed = await committedOffsets(client, groupId)
+  if (committed.length === 0) {
     throw new ToolFailure(`group ${groupId} has no committed offsets; name topics with --topic`)
   }
+  // Only an offset that exists can be shifted.
+  if (options.has('by')) return committed
+  return partitionsOf(client, [...new Set(committed.map(({ topic }) => topic))])
+}
+
+async function partitionsOf(client: KafkaClient, topics: readonly string[]) {
   return (await describeTopics(client, topics)).flatMap(({ name, partitions }) =>
     partitions.map(({ partition }) => ({ topic: name, partition })),
   )

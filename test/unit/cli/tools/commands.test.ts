@@ -212,6 +212,19 @@ describe('ottla produce and consume', () => {
     expect(await told('group delete team')).toBe('deleted team\n')
   })
 
+  it('seek covers the partitions without an offset, and counts their records', async () => {
+    await told('topic create uneven -p 2')
+    for (const partition of [0, 1])
+      await told(`produce uneven --partition ${partition}`, { input: 'a\nb\nc' })
+    await told('group seek partly -t uneven -p 0 --to 2')
+    const preview = async (words: string) =>
+      JSON.parse(await told(`group seek partly ${words} --dry-run -o json`))
+    expect(await preview('--to end')).toMatchObject([{ skips: 1 }, { skips: 3, repeats: 0 }])
+    expect(await preview('--by=-1')).toMatchObject([{ skips: 0, repeats: 1 }])
+    await told('group seek partly --to end')
+    expect(await told('group describe partly')).toMatch(/^uneven +1 +3 +3 +0 /m)
+  })
+
   it('seek moves only the partitions that it is given', async () => {
     await told('topic create left right -p 2')
     for (const partition of [0, 1]) await told(`produce left --partition ${partition} -v x`)

@@ -56,7 +56,7 @@ export const READS: readonly Read[] = [
     { whole: /"lag": 2/, stale: /"members": null.*"partitions": null/ },
   ],
   ['group describe workers', /^0 .* lag 2 /, NO_GROUP],
-  ['group seek TOPIC -p 0 --by 1 --dry-run', /^0 .*OFFSET \w+ 0 2 $/, NO_COORDINATOR],
+  ['group seek TOPIC -p 0 --by 1 --dry-run', /^0 .*REPEATS \w+ 0 2 1 0 $/, NO_COORDINATOR],
   ['schema list', /^0 .* word 1 1 AVRO/, DOWN],
   ['schema versions word', /^0 .* 1 1 AVRO/, DOWN],
   ['schema show word', /^0 "string"/, DOWN],
