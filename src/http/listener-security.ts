@@ -119,5 +119,10 @@ export async function logIn(
   const authorization = request.header('authorization')
   const user = await security.logIn({ authorization, certificate, remoteAddress })
   if (user !== undefined) return user
-  throw new HttpError(401, 'Unauthorized', { 'www-authenticate': `Basic realm="${realm}"` })
+  throw loginRequired(realm)
+}
+
+/** Returns the refusal at which a browser asks for a password. */
+export function loginRequired(realm: string): HttpError {
+  return new HttpError(401, 'Unauthorized', { 'www-authenticate': `Basic realm="${realm}"` })
 }

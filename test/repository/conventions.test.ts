@@ -166,7 +166,6 @@ describe('conventions', () => {
       'editor.tsx Editor': 79,
       'fan-out.ts startFanOut': 79,
       'metadata-delta.ts replay': 99,
-      'overview.tsx Page': 79,
       'serve-parent.ts serveParent': 71,
       'sink.ts sinkOf': 79,
       'streaming-pull.ts streamingPullOf': 92,

@@ -7,7 +7,7 @@ import { asOutage } from '../../client/partial-reads.ts'
 import { describeQuorum } from '../../client/quorum.ts'
 import { within } from '../../env/pause.ts'
 import { ifAnswered } from '../refusals.ts'
-import type { ClusterData } from './data.ts'
+import type { BrokersData, ClusterData, LackingPartition } from './data.ts'
 import { ANSWER_MS, ifKnown, silentBrokers } from './outages.ts'
 import type { ConsoleRequest } from './request.ts'
 import { maySeeSizes } from './sizes.ts'
@@ -16,11 +16,16 @@ import { healthOf, visibleTo } from './topics.ts'
 /** Without a controller, DescribeQuorum holds up its connection, so it has one of its own. */
 const quorumProbes = new WeakMap<KafkaClient, KafkaClient>()
 
-/** Describes the cluster. With `sizes=false` in the query, brokers need not measure their logs. */
-export async function clusterData(request: ConsoleRequest): Promise<ClusterData> {
+const MAX_LACKING = 1_000
+
+/** Describes the cluster. With `sizes=false` in the query, it has only `ClusterData`. */
+export async function clusterData(request: ConsoleRequest): Promise<ClusterData | BrokersData> {
   const { client, user, query } = request
-  const cluster = await clusterState(request, await client.metadata(undefined))
-  if (query.get('sizes') === 'false' || !maySeeSizes(user)) return cluster
+  const metadata = await client.metadata(undefined)
+  const cluster = await clusterState(request, metadata)
+  if (query.get('sizes') === 'false') return cluster
+  const lacking = lackingIn(visibleTo(user, metadata.topics), cluster)
+  if (!maySeeSizes(user)) return { ...cluster, lacking }
   const measuring = cluster.brokers.map(async (broker) => {
     const [own] = (await ifKnown(client, describeLogDirs(client, [broker.id]))) ?? []
     const bytes = own?.directories
@@ -28,7 +33,27 @@ export async function clusterData(request: ConsoleRequest): Promise<ClusterData>
       .reduce((sum, { partitionSize }) => sum + partitionSize, 0)
     return bytes === undefined ? broker : { ...broker, bytes }
   })
-  return { ...cluster, brokers: await Promise.all(measuring) }
+  return { ...cluster, lacking, brokers: await Promise.all(measuring) }
+}
+
+/** Returns the partitions that lack a replica, beginning with those that have no leader. */
+function lackingIn(topics: MetadataResponse['topics'], cluster: ClusterData): LackingPartition[] {
+  const available = new Set(cluster.brokers.map(({ id }) => id))
+  return topics
+    .toSorted((one, other) => ((one.name ?? '') < (other.name ?? '') ? -1 : 1))
+    .flatMap(({ name, partitions }) =>
+      partitions
+        .map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
+          topic: name ?? '',
+          partition: partitionIndex,
+          hasLeader: available.has(leaderId),
+          missing: replicaNodes.filter((id) => !isrNodes.includes(id) || !available.has(id)),
+        }))
+        .filter(({ missing }) => missing.length > 0)
+        .sort((one, other) => one.partition - other.partition),
+    )
+    .sort((one, other) => Number(one.hasLeader) - Number(other.hasLeader))
+    .slice(0, MAX_LACKING)
 }
 
 /** Finds out which brokers are available, and whether the cluster has a quorum. */

@@ -6,6 +6,7 @@ import { KafkaClient } from '../../client/kafka-client.ts'
 import { Publisher } from '../../client/publisher.ts'
 import type { HttpRequest, Timer } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
+import { loginRequired } from '../../http/listener-security.ts'
 import { Operation } from '../../security/acls/acl.ts'
 import { type Principal, user } from '../../security/principal.ts'
 import { credentialsIn } from '../../security/sasl/http-login.ts'
@@ -62,7 +63,7 @@ export class ClusterLogins {
       if (login === undefined && this.#sessions.get(key) === session) this.#end(key)
     }
     if (login !== undefined) return login
-    throw new HttpError(401, 'Unauthorized', { 'www-authenticate': `Basic realm="${realm}"` })
+    throw loginRequired(realm)
   }
 
   close(): void {

@@ -6,10 +6,12 @@ import {
   type EndUser,
   type ListenerSecurity,
   logIn,
+  loginRequired,
 } from '../../http/listener-security.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
 import { SubjectRights } from '../schemas/subject-rights.ts'
 import { ClusterLogins, mayRead } from './cluster-logins.ts'
+import { LOGGED_OUT } from './data.ts'
 import { isLocal } from './write-access.ts'
 
 /** Who sent a request, and the clients that act for them. */
@@ -33,9 +35,15 @@ export interface ConsoleLoginOptions {
 }
 
 const REALM = 'ottla-console'
+const LOGGED_OUT_HEADER = `Basic ${btoa(`${LOGGED_OUT.user}:${LOGGED_OUT.password}`)}`
 const NEEDS_LOGIN = 'a change from another machine needs a login, and'
 const NO_LISTENER_LOGIN = `${NEEDS_LOGIN} the listener of this console has neither SASL nor client certificates`
 const NO_CLUSTER_LOGIN = `${NEEDS_LOGIN} this console connects to its cluster without SASL`
+
+/** Throws `HttpError`, which asks for a login, until the browser has replaced its password. */
+export function requireLoggedOut(request: HttpRequest): void {
+  if (request.header('authorization') !== LOGGED_OUT_HEADER) throw loginRequired(REALM)
+}
 
 /** Authenticates visitors: against the listener beside a broker, or else against the cluster. */
 export class ConsoleLogin {
@@ -54,6 +62,8 @@ export class ConsoleLogin {
   /** Identifies the sender of a request. Rejects with `HttpError`, or the errors of the client. */
   async of(request: HttpRequest): Promise<Caller> {
     const { client, security, schemasTopic, isStandalone } = this.#options
+    // This is no attempt to log in, so it must not count as one that has failed.
+    if (request.header('authorization') === LOGGED_OUT_HEADER) throw loginRequired(REALM)
     if (this.#logins !== undefined && !isLocal(request))
       return this.#inCluster(this.#logins, request)
     const user = await logIn(security, request, REALM)

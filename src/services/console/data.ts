@@ -15,6 +15,8 @@ export interface SessionData {
   readonly peerPorts: readonly string[]
   /** The visitor's user name, or undefined without a login. */
   readonly user?: string
+  /** Whether the browser has sent a password. It cannot be made to forget a certificate. */
+  readonly canLogOut?: boolean
   /** Undefined if the visitor can make changes, as far as the ACLs allow. */
   readonly whyReadOnly?: string
 }
@@ -29,6 +31,19 @@ export interface ClusterData {
   readonly unavailable: readonly BrokerData[]
   /** Why the metadata may be out of date, such as a missing quorum. */
   readonly problem: string | undefined
+}
+
+export interface BrokersData extends ClusterData {
+  /** The first of the partitions that `underReplicated` counts. */
+  readonly lacking: readonly LackingPartition[]
+}
+
+export interface LackingPartition {
+  readonly topic: string
+  readonly partition: number
+  readonly hasLeader: boolean
+  /** The brokers whose replicas are not in sync, or not available. */
+  readonly missing: readonly number[]
 }
 
 export interface AlertData {
@@ -182,6 +197,11 @@ export interface OffsetChange extends PositionData {
   readonly endOffset: number
 }
 
+export interface ResetData extends OffsetChange {
+  /** How many records the group skips. It is negative if the group reads records again. */
+  readonly distance: number
+}
+
 export interface GroupData {
   readonly groupId: string
   readonly type: string
@@ -197,6 +217,8 @@ export interface GroupDetails {
   readonly groupId: string
   readonly state: string
   readonly isShareGroup: boolean
+  /** The sink connector that runs as the group's member, if one does. */
+  readonly connector: string | undefined
   readonly assignor: string
   readonly coordinator: number
   readonly timeMs: number
@@ -291,6 +313,12 @@ export interface AclData {
 
 /** The header in which a list says what it may lack, as percent-encoded sentences. */
 export const GAPS_HEADER = 'ottla-gaps'
+
+/** The header in which a list says that it has left out what the visitor may not see. */
+export const HIDDEN_HEADER = 'ottla-hidden'
+
+/** The login that replaces a visitor's in the browser. It opens only the page `logout`. */
+export const LOGGED_OUT = { user: 'logged-out', password: 'of-the-console' } as const
 
 /** The body of every response that is not a success. */
 export interface ProblemData {

@@ -1,5 +1,5 @@
 import { committedOffsets } from '../../client/committed-offsets.ts'
-import { describeAnyGroups } from '../../client/group-descriptions.ts'
+import { describeAnyGroups, type GroupDescription } from '../../client/group-descriptions.ts'
 import {
   firstProblem,
   type GroupPartition,
@@ -15,6 +15,7 @@ import { totalLag } from '../../client/uncommitted-lag.ts'
 import { eachInChunks } from '../../env/time-budget.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import { sinkIn } from '../connect/runtime/names.ts'
 import { ifAllowed } from '../refusals.ts'
 import type { GroupData, GroupDetails } from './data.ts'
 import { ifKnown, promptly } from './outages.ts'
@@ -105,6 +106,7 @@ export async function groupDetails(request: ConsoleRequest): Promise<GroupDetail
     groupId,
     state: group.state,
     isShareGroup: group.kind === 'share',
+    connector: sinkIn(group),
     assignor: group.assignor,
     coordinator: group.coordinator.id,
     timeMs,
@@ -147,6 +149,14 @@ export async function progressOf(
     user.may(Operation.DESCRIBE, ResourceType.TOPIC, topic),
   )
   return { ...progress, partitions }
+}
+
+/** Throws `HttpError` if the group has members, which would overwrite a change of its offsets. */
+export function requireNoMembers(group: GroupDescription): void {
+  if (group.members.length === 0) return
+  const sink = sinkIn(group)
+  const remedy = sink === undefined ? 'stop them first' : `pause the connector ${sink} first`
+  throw new HttpError(409, `the group ${group.groupId} has members; ${remedy}`)
 }
 
 async function visibleGroups({ client, user, gaps }: ConsoleRequest): Promise<GroupListing[]> {

@@ -12,10 +12,13 @@ import type { RecordDecoder } from '../schemas/record-decoder.ts'
 import type { SchemaEncoder } from '../schemas/schema-encoder.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import { Body } from './body.ts'
-import type { ConsoleLogin } from './console-login.ts'
-import { GAPS_HEADER, type ProblemData, type SessionData } from './data.ts'
+import { type ConsoleLogin, requireLoggedOut } from './console-login.ts'
+import { GAPS_HEADER, HIDDEN_HEADER, type ProblemData, type SessionData } from './data.ts'
 import { newExportSlots } from './export.ts'
+import { tellingHidden } from './hidden-rows.ts'
 import { PAGES } from './pages.ts'
+import { unescapeDots } from './path-names.ts'
+import { loggedOutPage, refusalPage, wantsPage } from './plain-pages.ts'
 import type { QueryStores } from './query-stores.ts'
 import { type Action, type ConsoleRequest, Download, forLog, type View } from './request.ts'
 import type { Sampler } from './sampler.ts'
@@ -46,7 +49,9 @@ const ONLY_READS = 'the console only reads'
 const NO_FRAMES = { 'content-security-policy': "frame-ancestors 'none'", 'x-frame-options': 'DENY' }
 
 export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
-  views.map(([path, show, method]) => [method ?? 'GET', `/api/${path}`, show] as const),
+  views.map(
+    ([path, show, method]) => [method ?? 'GET', `/api/${path}`, tellingHidden(path, show)] as const,
+  ),
 )
 
 export function consoleApi(options: ConsoleOptions): HttpApi {
@@ -58,10 +63,11 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
     return {
       http: request,
       callerName: clientName(caller.user, request),
-      name: parameters['name'] ?? '',
+      name: unescapeDots(parameters['name'] ?? ''),
       parameters,
       query: request.query,
       gaps: [],
+      hidden: [],
       ...shared,
       ...caller,
     } satisfies ConsoleRequest
@@ -70,10 +76,9 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
     handlerOf(async (http, parameters) => {
       const request = await requestOf(http, parameters)
       const data = await show(request)
-      if (request.gaps.length === 0) return data
-      const text = Buffer.from(request.gaps.join(' ')).toString('utf8', 0, MAX_GAPS_BYTES)
-      const gaps = encodeURIComponent(text)
-      return new Download(withHeaders(jsonResponse(200, data ?? {}), { [GAPS_HEADER]: gaps }))
+      const headers = headersOf(request)
+      if (Object.keys(headers).length === 0) return data
+      return new Download(withHeaders(jsonResponse(200, data ?? {}), headers))
     })
   const acting = (action: Action) =>
     handlerOf(async (request, parameters) => {
@@ -88,16 +93,32 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
     name: 'the console',
     routes: [
       ['GET', '/', showing(async () => new Download(html))],
+      ['GET', '/logout', logOut],
       ['GET', '/api/session', showing(async (request) => sessionData(request, peerPorts))],
       ...routes.map(([method, path, show]) => [method, path, showing(show)] as const),
       ...PAGES.flatMap(({ actions = [] }) =>
         actions.map((action) => [action[0], `/api/${action[1]}`, acting(action)] as const),
       ),
     ],
-    errorResponse: ({ status, message }) => {
+    errorResponse: ({ status, message }, request) => {
       const problem = status === 405 && !writes ? ONLY_READS : message
+      if (wantsPage(request)) return refusalPage(status, problem)
       return jsonResponse(status, { problem } satisfies ProblemData)
     },
+  }
+}
+
+function logOut(request: HttpRequest): HttpResponse {
+  requireLoggedOut(request)
+  return loggedOutPage()
+}
+
+/** Returns the headers in which a view says what it lacks. */
+function headersOf({ gaps, hidden }: ConsoleRequest): HttpResponse['headers'] {
+  const text = Buffer.from(gaps.join(' ')).toString('utf8', 0, MAX_GAPS_BYTES)
+  return {
+    ...(gaps.length > 0 && { [GAPS_HEADER]: encodeURIComponent(text) }),
+    ...(hidden.length > 0 && { [HIDDEN_HEADER]: hidden.join(' ') }),
   }
 }
 
@@ -121,7 +142,8 @@ async function run(
   const { http } = request
   const fields = { user: printPrincipal(request.user.principal), address: http.remoteAddress }
   const note = (more: object) => void Object.assign(fields, more)
-  for (const [name, text] of Object.entries(request.parameters)) note({ [name]: forLog(text) })
+  for (const [name, text] of Object.entries(request.parameters))
+    note({ [name]: forLog(unescapeDots(text)) })
   try {
     if (request.whyReadOnly !== undefined) throw new HttpError(403, request.whyReadOnly)
     const body = Body.of(await readText(http, MAX_BODY_BYTES))
@@ -138,10 +160,11 @@ async function run(
 }
 
 function sessionData(
-  { user, whyReadOnly, writes, offers }: ConsoleRequest,
+  { user, whyReadOnly, writes, offers, http }: ConsoleRequest,
   peerPorts: readonly string[],
 ): SessionData {
   const { name } = user.principal
+  const hasPassword = /^basic /i.test(http.header('authorization') ?? '')
   const reason = writes ? whyReadOnly : 'it was started without --write'
   return {
     pages: PAGES.map(({ name, title, service, worksAlone }) => ({
@@ -152,6 +175,7 @@ function sessionData(
     peerPorts,
     ...(offers === undefined ? {} : { services: Object.keys(offers) }),
     ...(name === ANONYMOUS.name ? {} : { user: name }),
+    ...(name !== ANONYMOUS.name && hasPassword && { canLogOut: true }),
     ...(reason === undefined ? {} : { whyReadOnly: reason }),
   }
 }

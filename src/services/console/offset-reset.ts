@@ -1,11 +1,10 @@
 import { commitOffsets } from '../../client/committed-offsets.ts'
-import { type Destination, plannedOffsets } from '../../client/group-offsets.ts'
-import { bordersOf } from '../../client/partition-sizes.ts'
+import { type Destination, movesTo, plannedOffsets } from '../../client/group-offsets.ts'
 import { moveShareGroup } from '../../client/share-offsets.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import { HttpError } from '../../http/http-error.ts'
-import type { OffsetChange } from './data.ts'
-import { progressOf } from './groups.ts'
+import type { ResetData } from './data.ts'
+import { progressOf, requireNoMembers } from './groups.ts'
 import { type ActionRequest, authorize, type ConsoleRequest, numberIn } from './request.ts'
 import { requirePlannedTopics, topicIds } from './same-topic.ts'
 import { allChosen } from './topics.ts'
@@ -25,7 +24,7 @@ export function destinationIn(query: URLSearchParams): Destination {
  * Previews a reset to the place that the query's `to` names. It covers all topics that the group
  * has read, unless the query names a `topic`, and perhaps a `partition` of it.
  */
-export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]> {
+export async function planReset(request: ConsoleRequest): Promise<ResetData[]> {
   const { client, user, name, query } = request
   authorize(user, 'DESCRIBE', 'GROUP', name)
   const destination = destinationIn(query)
@@ -41,15 +40,10 @@ export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]
   const partitions = (await Promise.all(chosen))
     .flat()
     .filter((each) => !isShift || current.get(partitionKey(each)) !== undefined)
-  const planned = await plannedOffsets(client, partitions, destination, async () =>
-    partitions.map((each) => ({ offset: current.get(partitionKey(each)), ...each })),
-  )
-  const borders = await bordersOf(client, partitions)
-  return planned.map((each) => {
-    const key = partitionKey(each)
-    const endOffset = borders.get(key)?.endOffset ?? 0
-    return { topicId: ids.get(each.topic), current: current.get(key), endOffset, ...each }
-  })
+  const before = partitions.map((each) => ({ offset: current.get(partitionKey(each)), ...each }))
+  const planned = await plannedOffsets(client, partitions, destination, async () => before)
+  const moves = await movesTo(client, planned, before)
+  return moves.map((each) => ({ topicId: ids.get(each.topic), ...each }))
 }
 
 /** Commits the `offsets` in the body, which `planReset` has previewed. */
@@ -61,9 +55,7 @@ export async function resetOffsets(request: ActionRequest): Promise<void> {
   for (const { topic } of offsets) authorize(user, 'READ', 'TOPIC', topic)
   note({ offsets })
   const { group } = await progressOf(request, name)
-  if (group.members.length > 0) {
-    throw new HttpError(409, `the group ${name} has members; stop them first`)
-  }
+  requireNoMembers(group)
   await requirePlannedTopics(
     client,
     planned.map(([, each]) => [each.text('topic'), each]),

@@ -1,7 +1,7 @@
 import { commitOffsets } from '../../client/committed-offsets.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import { HttpError } from '../../http/http-error.ts'
-import { progressOf } from './groups.ts'
+import { progressOf, requireNoMembers } from './groups.ts'
 import { committedRanges } from './ranges.ts'
 import { scan } from './record-scan.ts'
 import { type ActionRequest, authorize, forLog } from './request.ts'
@@ -22,9 +22,7 @@ export async function skipRecord(request: ActionRequest): Promise<void> {
   if (group.kind === 'share') {
     throw new HttpError(400, 'a share group skips a record by itself, after its last delivery')
   }
-  if (group.members.length > 0) {
-    throw new HttpError(409, `the group ${groupId} has members; stop them first`)
-  }
+  requireNoMembers(group)
   await requirePlannedTopics(client, [[topic, body]])
   const key = partitionKey({ topic, partition })
   const from = partitions.find((each) => partitionKey(each) === key)?.committed?.offset ?? 0

@@ -36,6 +36,8 @@ export interface ConsoleRequest extends Caller {
   readonly whyNotReady: (() => readonly string[]) | undefined
   /** A view adds a sentence here for each part that it lacks. See `GAPS_HEADER`. */
   readonly gaps: string[]
+  /** The same for rows that the visitor may not see. See `hidden-rows.ts`. */
+  readonly hidden: string[]
   /** The address of the console's port. */
   readonly host: string
   /** Whether the console was started with `--write`. */

@@ -1,5 +1,6 @@
 import { tmpdir } from 'node:os'
 import { pathToFileURL } from 'node:url'
+import { LOGGED_OUT } from '../../../src/services/console/data.ts'
 import { PRIVATE } from '../callers.ts'
 import { type Door, served } from '../door.ts'
 import { HttpDoor, type HttpRow, portOf } from '../http.ts'
@@ -192,6 +193,7 @@ const CONFIG = { config: JSON.stringify(sink('$topic')) }
 const webhook = (name: string) => ({ name, topic: '$topic', url: '$receiver' })
 const ofConsole = new HttpDoor('the console')
 const EDITED = script(`${PRIVATE}-console`, `${PRIVATE}-console-out`)
+const AS_LOGGED_OUT = `Basic ${btoa(`${LOGGED_OUT.user}:${LOGGED_OUT.password}`)}`
 const ofEdited = new HttpDoor('the SQL service', { queries: 'edited' })
 
 /** It lists the queries and connectors that the doors before it have left. */
@@ -209,6 +211,7 @@ export const webConsole: Door = {
   },
   ...ofConsole.with([
     ['GET /', 'login'],
+    ['GET /logout', 'open', undefined, { headers: { authorization: AS_LOGGED_OUT } }],
     ['GET /api/session', 'login'],
     ['GET /api/cluster', 'login'],
     ['GET /api/sql', 'login'],

@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ClusterData, SessionData } from '../data.ts'
 import { MayWrite } from './dialog.tsx'
 import { type Loaded, useView } from './loading.ts'
+import { LogOut } from './log-out.tsx'
 import { Notices } from './notices.tsx'
 import { OtherConsoles } from './other-consoles.tsx'
 import { type PageAddress, placeOf, usePlace } from './place.ts'
@@ -40,6 +41,7 @@ export function App() {
         <Navigation pages={session?.pages ?? []} current={name} />
         <div class="state">
           {session?.user !== undefined && <span class="user">{session.user}</span>}
+          {session?.canLogOut && <LogOut />}
           {session?.whyReadOnly !== undefined && <ReadOnly why={session.whyReadOnly} />}
           <Health cluster={cluster} />
         </div>

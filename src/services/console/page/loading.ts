@@ -1,11 +1,13 @@
 import { useEffect, useState } from 'preact/hooks'
-import { GAPS_HEADER, type ProblemData } from '../data.ts'
+import { GAPS_HEADER, HIDDEN_HEADER, type ProblemData } from '../data.ts'
 
 export interface Loaded<Data> {
   /** The last data, also when a later request has failed. */
   readonly data?: Data
   /** What the data may lack. */
   readonly gaps?: readonly string[]
+  /** Says which rows the data lacks because the visitor may not see them. */
+  readonly hidden?: string | undefined
   readonly problem?: string
 }
 
@@ -16,6 +18,7 @@ const REFRESH_MS = 3_000
 /** A view that takes the cluster long twice in a row is loaded less often. */
 const REST_FACTOR = 30
 const MAX_REST_MS = 15_000
+const NO_LOGIN = 'You are not logged in any more. Reload the page to log in.'
 const changes = new EventTarget()
 
 /**
@@ -39,8 +42,10 @@ export function useView<Data>(path: string | undefined, refreshMs = REFRESH_MS):
       const [{ signal }, startMs] = [left, performance.now()]
       const answer = await get<Data>(path, signal)
       if (signal.aborted) return
-      setLoaded(({ data, path: before }) =>
-        data === undefined || before !== path ? { path, ...answer } : { path, data, ...answer },
+      setLoaded(({ data, hidden, path: before }) =>
+        data === undefined || before !== path
+          ? { path, ...answer }
+          : { path, data, hidden, ...answer },
       )
       const tookMs = answer.data === undefined ? 0 : performance.now() - startMs
       const restMs = Math.min(tookMs, previousMs) * REST_FACTOR
@@ -94,8 +99,9 @@ async function answerTo<Data>(path: string, options: RequestInit) {
     const doubt = options.method === undefined ? '' : ' The change may have been made.'
     throw new Problem(`The console does not answer. Is it still running?${doubt}`)
   }
-  const gaps = answer[0].headers.get(GAPS_HEADER)
+  const [{ ok, status, headers }, json] = answer
+  const [gaps, hidden] = [headers.get(GAPS_HEADER), headers.get(HIDDEN_HEADER) ?? undefined]
   // The types of the server's answers are those of data.ts, which it shares.
-  if (answer[0].ok) return { data: answer[1] as Data, gaps: gaps ? [decodeURIComponent(gaps)] : [] }
-  throw new Problem((answer[1] as ProblemData).problem)
+  if (ok) return { data: json as Data, gaps: gaps ? [decodeURIComponent(gaps)] : [], hidden }
+  throw new Problem(status === 401 ? NO_LOGIN : (json as ProblemData).problem)
 }

@@ -1,5 +1,5 @@
-import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
+import { type ComponentChildren, createContext } from 'preact'
+import { useContext, useState } from 'preact/hooks'
 import type { Loaded } from './loading.ts'
 import { count } from './words.ts'
 
@@ -20,6 +20,9 @@ export interface TableProps<Row> {
   /** Shown instead of a table without rows. */
   readonly empty: ComponentChildren
 }
+
+/** Whether the view around a table has left out rows that the visitor may not see. */
+const HasHidden = createContext(false)
 
 /** The rows on one page of a table. Thousands would occupy the browser with every refresh. */
 const ROWS = 100
@@ -66,7 +69,8 @@ export function Pager({ start, total, turn }: PagerProps) {
 /** In a narrow window each row is a card, whose title is its first cell. */
 export function Table<Row>({ rows, keyOf, columns, empty }: TableProps<Row>) {
   const { shown, pager } = usePaging(rows)
-  if (rows.length === 0) return <p class="empty">{empty}</p>
+  const none = useContext(HasHidden) ? 'There is nothing here that you may see.' : empty
+  if (rows.length === 0) return <p class="empty">{none}</p>
   return (
     <>
       <div class="table cards">
@@ -104,7 +108,7 @@ export function Table<Row>({ rows, keyOf, columns, empty }: TableProps<Row>) {
 
 /** Shows data once it has loaded, and the reason if the latest attempt to load it has failed. */
 export function WhenLoaded<Data>({
-  loaded: { data, gaps, problem },
+  loaded: { data, gaps, hidden, problem },
   children,
 }: {
   readonly loaded: Loaded<Data>
@@ -114,7 +118,10 @@ export function WhenLoaded<Data>({
     <>
       <Trouble problem={problem} />
       <Gaps gaps={gaps} />
-      {data !== undefined && children(data)}
+      <HasHidden.Provider value={hidden !== undefined}>
+        {data !== undefined && children(data)}
+      </HasHidden.Provider>
+      <Hidden hidden={hidden} />
       {data === undefined && problem === undefined && <p class="empty late">Loading …</p>}
     </>
   )
@@ -137,6 +144,10 @@ export function Gaps({ gaps = [] }: { readonly gaps: readonly string[] | undefin
       {gaps.join(' ')}
     </p>
   )
+}
+
+export function Hidden({ hidden }: Pick<Loaded<unknown>, 'hidden'>) {
+  return hidden === undefined ? null : <p class="dim">{hidden}</p>
 }
 
 /** The title of a page, with its buttons. */

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import { escapeDots, unescapeDots } from '../path-names.ts'
 
 /** The address behind the hash: `#/topics/orders?search=a` has the parts `topics` and `orders`. */
 export interface PageAddress {
@@ -22,14 +23,14 @@ export function usePlace(): PageAddress {
 /** Percent-decodes a part of the address, or returns it as it is if it is malformed. */
 function decoded(part: string): string {
   try {
-    return decodeURIComponent(part)
+    return unescapeDots(decodeURIComponent(part))
   } catch {
     return part
   }
 }
 
 export function pathOf(...parts: readonly (string | number)[]): string {
-  return parts.map(encodeURIComponent).join('/')
+  return parts.map((part) => encodeURIComponent(escapeDots(`${part}`))).join('/')
 }
 
 export function placeOf(...parts: readonly (string | number)[]): string {

@@ -12,6 +12,7 @@ import {
   Permission,
   ResourceType,
 } from '../../../../src/security/acls/acl.ts'
+import { HIDDEN_HEADER, LOGGED_OUT } from '../../../../src/services/console/data.ts'
 import { connectorConfig } from '../../../../src/services/console/offered.ts'
 import type { ConsoleRequest } from '../../../../src/services/console/request.ts'
 import { isForeign, isLocal } from '../../../../src/services/console/write-access.ts'
@@ -111,6 +112,32 @@ describe.each([
         401,
         'Basic realm="ottla-console"',
       ])
+    }
+  })
+
+  it('gives a browser a page for a refused login, and for a logout', async () => {
+    const open = async (path: string, headers: object) => {
+      const response = await fetch(url() + path, { headers: { accept: 'text/html', ...headers } })
+      const title = /<h1>(.*)<\/h1>/.exec(await response.text())?.[1]
+      return [response.status, response.headers.has('www-authenticate'), title]
+    }
+    const loggedOut = basic(LOGGED_OUT.user, LOGGED_OUT.password)
+    const refused = [401, true, 'You are not logged in']
+    expect(await open('/', basic('ann', 'wrong'))).toEqual(refused)
+    expect(await open('/logout', basic('ann'))).toEqual(refused)
+    expect(await open('/logout', loggedOut)).toEqual([200, false, 'You are logged out'])
+    expect(await open('/', loggedOut)).toEqual(refused)
+    expect(await open('/api/topics', loggedOut)).toEqual([401, true, undefined])
+    expect(await visitorOf(url(), basic('ann')).get('session')).toMatchObject({ canLogOut: true })
+  })
+
+  it('says that lists lack what the user may not see', async () => {
+    await commitOffsets(admin, { groupId: 'foreign' }, [{ topic: 'mine', partition: 0, offset: 0 }])
+    for (const list of ['topics', 'groups', 'overview']) {
+      const hiddenFrom = async (user: string) =>
+        (await visitorOf(url(), basic(user)).open(list)).headers.get(HIDDEN_HEADER)
+      expect(await hiddenFrom('ann')).toMatch('on which you lack DESCRIBE are hidden')
+      expect(await hiddenFrom('admin')).toBeNull()
     }
   })
 

@@ -32,6 +32,9 @@ export function Group({ id }: { readonly id: string }) {
             <Facts
               of={{
                 State: <State state={group.state} />,
+                ...(group.connector !== undefined && {
+                  Connector: <a href={placeOf('connectors', group.connector)}>{group.connector}</a>,
+                }),
                 Lag: count(group.lag),
                 'Behind by': duration(group.lagSeconds),
                 Assignor: group.assignor || '–',

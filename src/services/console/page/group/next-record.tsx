@@ -2,7 +2,8 @@ import type { GroupDetails, ProgressData } from '../../data.ts'
 import { Confirm } from '../confirm.tsx'
 import { pathOf } from '../place.ts'
 import { recordPlace } from '../topic/sending.tsx'
-import { count, formatCount } from '../words.ts'
+import { count } from '../words.ts'
+import { whyBusy } from './members.ts'
 
 interface NextRecordProps {
   readonly group: GroupDetails
@@ -15,7 +16,6 @@ export function NextRecord({ group, progress }: NextRecordProps) {
   const { topic, topicId, partition, committedOffset, nextOffset: offset } = progress
   if (offset === undefined) return null
   const what = `offset ${offset} of ${topic}-${partition}`
-  const running = `The group has ${formatCount(members.length, 'member')}. The record can be skipped once all have stopped.`
   return (
     <>
       <a href={recordPlace({ topic, partition, offset })}>Record {count(offset)}</a>{' '}
@@ -25,7 +25,7 @@ export function NextRecord({ group, progress }: NextRecordProps) {
           what={what}
           request={[pathOf('groups', groupId, 'skip'), { topic, topicId, partition, offset }]}
           done={`The group ${groupId} skips ${what}.`}
-          whyNot={members.length > 0 ? running : undefined}
+          whyNot={members.length > 0 ? whyBusy(group, 'The record can be skipped') : undefined}
           isSmall
         >
           The group {groupId} will go on at offset {offset + 1}. The record stays in the topic.

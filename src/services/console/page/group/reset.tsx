@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { GroupDetails, OffsetChange } from '../../data.ts'
+import type { GroupDetails, ResetData } from '../../data.ts'
 import { useDestination } from '../destination.tsx'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { Choice, type Options, partitionOptions } from '../inputs.tsx'
@@ -8,6 +8,7 @@ import { notify } from '../notices.tsx'
 import { Table } from '../parts.tsx'
 import { changeQuery, pathOf } from '../place.ts'
 import { count, formatCount, sumOf } from '../words.ts'
+import { whyBusy } from './members.ts'
 
 const DESTINATIONS: Options = [
   ['earliest', 'the oldest record'],
@@ -23,7 +24,7 @@ export function ResetOffsets({ group, close }: Closing & { readonly group: Group
   const { fields, to } = useDestination('Move to', DESTINATIONS)
   const [topic, setTopic] = useState('')
   const [partition, setPartition] = useState('')
-  const [plan, setPlan] = useState<readonly OffsetChange[]>()
+  const [plan, setPlan] = useState<readonly ResetData[]>()
   const topics = [...new Set(partitions.map((each) => each.topic))]
   const numbers = partitions.filter((each) => each.topic === topic).map((each) => each.partition)
   const chooseTopic = (chosen: string) => {
@@ -33,7 +34,7 @@ export function ResetOffsets({ group, close }: Closing & { readonly group: Group
   const submit = async () => {
     if (plan === undefined) {
       return setPlan(
-        await request<OffsetChange[]>(
+        await request<ResetData[]>(
           `${path}?${changeQuery(new URLSearchParams(), { to, topic, partition })}`,
         ),
       )
@@ -51,12 +52,7 @@ export function ResetOffsets({ group, close }: Closing & { readonly group: Group
       back={plan && (() => setPlan(undefined))}
       {...{ submit, close }}
     >
-      {members.length > 0 && (
-        <p class="warning">
-          The group has {formatCount(members.length, 'member')}. Offsets can be reset once all have
-          stopped.
-        </p>
-      )}
+      {members.length > 0 && <p class="warning">{whyBusy(group, 'Offsets can be reset')}</p>}
       {plan === undefined ? (
         <>
           {fields}
@@ -82,15 +78,17 @@ export function ResetOffsets({ group, close }: Closing & { readonly group: Group
   )
 }
 
-function Preview({ plan }: { readonly plan: readonly OffsetChange[] }) {
-  const distance = ({ offset, current = offset }: OffsetChange) => offset - current
-  const again = sumOf(plan, (each) => Math.max(0, -distance(each)))
-  const skipped = sumOf(plan, (each) => Math.max(0, distance(each)))
+function Preview({ plan }: { readonly plan: readonly ResetData[] }) {
+  const again = sumOf(plan, ({ distance }) => Math.max(0, -distance))
+  const skipped = sumOf(plan, ({ distance }) => Math.max(0, distance))
+  const unread = plan.filter(({ current }) => current === undefined).length
   return (
     <>
       <p>
         The group will read <strong>{formatCount(again, 'record')} again</strong> and{' '}
         <strong>skip {count(skipped)}</strong>.
+        {unread > 0 &&
+          ` It has no offset in ${formatCount(unread, 'partition')}, where this counts from the oldest record.`}
       </p>
       <Table
         rows={plan}

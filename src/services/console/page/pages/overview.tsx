@@ -1,7 +1,7 @@
 import type { AlertData, OverviewData, TrafficData } from '../../data.ts'
 import { Chart } from '../chart.tsx'
-import { useView } from '../loading.ts'
-import { Facts, Heading, Table, Trouble } from '../parts.tsx'
+import { type Loaded, useView } from '../loading.ts'
+import { Facts, Heading, Hidden, Table, Trouble } from '../parts.tsx'
 import { placeOf } from '../place.ts'
 import { amount, count } from '../words.ts'
 import { Remedy } from '../work-notices.tsx'
@@ -19,28 +19,12 @@ export function Page() {
   const alerts = sources.flatMap((each) => each ?? [])
   const waiting = isWhole ? 'Measuring …' : 'Not known.'
   const isKnown = problem === undefined && !sources.includes(undefined)
-  const { brokers, missingBrokers = 0, topics, partitions } = cluster.data ?? {}
   const { written = [], committed = [], lag = [], unknownLags = [] } = traffic.data ?? {}
   return (
     <div class="overview">
       <Heading title="Overview" />
       <Trouble problem={problem} />
-      <Facts
-        of={{
-          Cluster:
-            cluster.problem === undefined ? (
-              healthOf(cluster.data?.alerts)
-            ) : (
-              <span class="health bad">Not available</span>
-            ),
-          Brokers:
-            brokers === undefined || missingBrokers === 0
-              ? count(brokers)
-              : `${brokers} of ${brokers + missingBrokers}`,
-          Topics: count(topics),
-          Partitions: count(partitions),
-        }}
-      />
+      <Cluster cluster={cluster} />
       <h2>Needs attention</h2>
       <ul class="alerts">
         {alerts.map((each) =>
@@ -86,6 +70,31 @@ export function Page() {
         </>
       )}
     </div>
+  )
+}
+
+function Cluster({ cluster }: { readonly cluster: Loaded<OverviewData> }) {
+  const { brokers, missingBrokers = 0, topics, partitions } = cluster.data ?? {}
+  return (
+    <>
+      <Facts
+        of={{
+          Cluster:
+            cluster.problem === undefined ? (
+              healthOf(cluster.data?.alerts)
+            ) : (
+              <span class="health bad">Not available</span>
+            ),
+          Brokers:
+            brokers === undefined || missingBrokers === 0
+              ? count(brokers)
+              : `${brokers} of ${brokers + missingBrokers}`,
+          Topics: count(topics),
+          Partitions: count(partitions),
+        }}
+      />
+      <Hidden hidden={cluster.hidden} />
+    </>
   )
 }
 
