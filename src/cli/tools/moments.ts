@@ -1,4 +1,4 @@
-import { durationMs, isDuration } from '../../embed/contract/duration.ts'
+import { durationMs, isDuration } from '../../base/duration.ts'
 import { parseDate } from '../../env/node/date-at.ts'
 import { UsageError } from '../usage-error.ts'
 
@@ -66,14 +66,4 @@ function signedTimeOf(word: string, nowMs: number): number | undefined {
   if (ageMs !== undefined) return nowMs - ageMs
   if (/^@\d{1,15}$/.test(word)) return Number(word.slice(1))
   return /^\d{4}-/.test(word) ? momentOf(word) : undefined
-}
-
-/** Converts values such as that of `retention.ms=7d`, since brokers take only milliseconds. */
-export function withMilliseconds(configs: ReadonlyMap<string, string>): Map<string, string> {
-  return new Map(
-    [...configs].map(([key, value]) => {
-      const hasUnit = key.endsWith('.ms') && isDuration(value)
-      return [key, hasUnit ? String(Math.round(durationMs(value))) : value]
-    }),
-  )
 }

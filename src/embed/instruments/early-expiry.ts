@@ -1,12 +1,12 @@
 // Detects records that expire on arrival. Clients stamp records with the machine's time, so that
 // happens once the broker's clock is further ahead than a topic's retention.
 import type { Requests } from '#protocol'
+import { durationText } from '../../base/duration.ts'
 import type { BrokerContext } from '../../broker/api/request-context.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { ControllableClock } from '../../env/controllable/clock.ts'
 import { warn } from '../../env/node/terminal/warning.ts'
 import { HEADER_BYTES, maxTimestampOf } from '../../records/batch.ts'
-import { durationText } from '../contract/duration.ts'
 import type { ClusterView } from '../view/cluster-view.ts'
 
 const ADVICE =

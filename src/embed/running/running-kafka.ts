@@ -1,3 +1,4 @@
+import { durationMs } from '../../base/duration.ts'
 import { expectBlockingCalls } from '../../env/node/process/starvation.ts'
 import { warn } from '../../env/node/terminal/warning.ts'
 import { endOfTurn, within } from '../../env/pause.ts'
@@ -30,7 +31,6 @@ import type {
   WaitForRecordsOptions,
   WaitOptions,
 } from '../contract/contract.ts'
-import { durationMs } from '../contract/duration.ts'
 import { Events } from '../contract/events.ts'
 import type { GatewayAccess } from '../contract/gateway-call.ts'
 import { type Subscriptions, subscriptionsAt } from '../contract/subscriptions.ts'

@@ -7,10 +7,10 @@ import {
   ResourceType,
 } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { withMilliseconds } from '../../../config/with-milliseconds.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import { withMilliseconds } from '../moments.ts'
 import { type ClientCommand, pairsOf } from './command.ts'
 import { done, table } from './output.ts'
 import { hintAtPartitioner } from './partitioner-hint.ts'

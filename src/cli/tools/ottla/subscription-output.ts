@@ -1,5 +1,5 @@
+import { durationText } from '../../../base/duration.ts'
 import { withoutPasswords } from '../../../base/secrets.ts'
-import { durationText } from '../../../embed/contract/duration.ts'
 import type { Subscription } from '../../../embed/contract/subscriptions.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
 import { noticesText } from './notices-output.ts'

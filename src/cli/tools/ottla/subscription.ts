@@ -1,6 +1,6 @@
+import { durationMs } from '../../../base/duration.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import { withoutPasswords } from '../../../base/secrets.ts'
-import { durationMs } from '../../../embed/contract/duration.ts'
 import { GatewayRefusal } from '../../../embed/contract/gateway-call.ts'
 import {
   type AdoptableSubscriptions,

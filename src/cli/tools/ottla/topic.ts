@@ -23,10 +23,11 @@ import {
   type TopicDescription,
 } from '../../../client/topics.ts'
 import { ownTopic } from '../../../config/own-topics.ts'
+import { withMilliseconds } from '../../../config/with-milliseconds.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import { TIME_FORMS, timeOf, withMilliseconds } from '../moments.ts'
+import { TIME_FORMS, timeOf } from '../moments.ts'
 import { registrySettings } from '../schemas/registry-settings.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type ClientCommand, pairsOf } from './command.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { durationMs, durationText } from '../../../src/embed/contract/duration.ts'
+import { durationMs, durationText } from '../../../src/base/duration.ts'
 
 describe('durationMs', () => {
   it.each([
