@@ -27,6 +27,8 @@ export interface WebhookRow {
   readonly lostRecords: number | null
   readonly deadLetters: number | null
   readonly lastFailure: { readonly time: number; readonly reason: string } | null
+  /** When a record that has failed is tried next. */
+  readonly nextAttemptAt: number | null
   readonly problem: string | null
   readonly notices: readonly Notice[]
   readonly redrive: {

@@ -22,7 +22,9 @@ export interface Offers {
     /** Returns a connector's config, with `[hidden]` in place of each value that may be secret. */
     config(order: Order): Promise<Readonly<Record<string, string>>>
   }
-  readonly http?: Changes<'create' | 'change' | 'pause' | 'resume' | 'redrive' | 'delete'> & {
+  readonly http?: Changes<
+    'create' | 'change' | 'pause' | 'resume' | 'retry' | 'redrive' | 'delete'
+  > & {
     readonly webhooks: List<WebhookRow>
     webhook(order: Order): Promise<WebhookRow>
   }

@@ -12,7 +12,15 @@ import {
 } from './delivery.ts'
 import { KeyOrder, keyIdOf } from './key-order.ts'
 import { ParkedKeys } from './parked-keys.ts'
-import { type Holder, isDeliverable, isOpen, type Run, Runs } from './runs.ts'
+import {
+  awaitsRetry,
+  type Holder,
+  isDeliverable,
+  isOpen,
+  nextRetryMs,
+  type Run,
+  Runs,
+} from './runs.ts'
 
 /** Records that were given up, and for which dead letters have to be written. */
 export interface DeadRange extends AcquiredRange {
@@ -365,6 +373,17 @@ export class InFlight {
         run.notBeforeMs = 0
       },
     )
+  }
+
+  /** When the first pause after a failed attempt ends; 0 if there is none. */
+  get nextRetryMs(): number {
+    return nextRetryMs(this.runs.all)
+  }
+
+  endRetryPauses(): void {
+    this.#changeWhere(awaitsRetry, (run) => {
+      run.notBeforeMs = 0
+    })
   }
 
   /** Archives the records before the log start offset as lost, except those that are leased. */

@@ -194,6 +194,23 @@ export function isOpen({ state }: Readonly<Run>): boolean {
   return !isDone(state)
 }
 
+type Attempted = { readonly deliveryCount: number; readonly notBeforeMs?: number | undefined }
+
+/** Whether records pause after a failed attempt. A delay of the first delivery is no such pause. */
+export function awaitsRetry({ deliveryCount, notBeforeMs = 0 }: Attempted): boolean {
+  return deliveryCount > 0 && notBeforeMs !== 0
+}
+
+/** Returns when the first of these pauses ends, or 0 if there is none. */
+export function nextRetryMs(all: Iterable<Attempted>): number {
+  let nextMs = 0
+  for (const each of all) {
+    const { notBeforeMs = 0 } = each
+    if (awaitsRetry(each) && (nextMs === 0 || notBeforeMs < nextMs)) nextMs = notBeforeMs
+  }
+  return nextMs
+}
+
 export function isDeliverable({ state, notBeforeMs, isBlocked }: Readonly<Run>): boolean {
   return state === Delivery.available && notBeforeMs === 0 && !isBlocked
 }

@@ -14,6 +14,7 @@ import { type AcknowledgedBatch, Delivery } from './delivery.ts'
 import { type DeadRange, InFlight, type InFlightOptions, isLease } from './in-flight.ts'
 import { PendingDeadLetters } from './pending-dead-letters.ts'
 import type { Holder } from './runs.ts'
+import { nextRetryMs } from './runs.ts'
 import { NOT_BEGUN, ownFields, type ShareKey, type ShareState } from './state-records.ts'
 import { type StateStore, StateWriter } from './state-writer.ts'
 import { SubscribedRecords, type SubscriptionTerms } from './subscribed-records.ts'
@@ -31,6 +32,7 @@ export interface SharePartitionOptions extends AcquirerOptions {
 export interface ShareStatus {
   readonly lostCount: number
   readonly isStalled: boolean
+  readonly nextRetryMs: number
   readonly problem?: string
 }
 
@@ -356,22 +358,28 @@ export class SharePartition {
     await this.#confirm()
   }
 
-  /** Loads the state only if records are lost or need dead letters. Rejects with `KafkaError`. */
-  async status(): Promise<ShareStatus> {
+  /**
+   * Loads the state only if records are lost or need dead letters, or with `endsPauses`. Rejects
+   * with `KafkaError`.
+   */
+  async status(endsPauses = false): Promise<ShareStatus> {
     const { states, source } = this.#options
-    if (this.#loading === undefined) {
+    if (this.#loading === undefined && !endsPauses) {
       const { startOffset, batches, lostCount = 0 } = await states.read(this.key, -1)
       const isWhole = startOffset === NOT_BEGUN || startOffset >= source.log.logStartOffset
       const hasDead = batches.some(({ deliveryState }) => deliveryState === Delivery.acquired)
-      if (isWhole && !hasDead) return { lostCount, isStalled: false }
+      if (isWhole && !hasDead)
+        return { lostCount, isStalled: false, nextRetryMs: nextRetryMs(batches) }
     }
     const records = await this.#ready()
+    if (endsPauses) records.endRetryPauses()
     this.#afterChange(records)
     await this.#writer.storedSoFar()
     const waiting = this.waitingDeadLetters
     return {
       lostCount: this.#state?.lostCount ?? 0,
       isStalled: this.#acquirer.isStalled(records),
+      nextRetryMs: records.nextRetryMs,
       ...(waiting && { problem: problemOf(waiting) }),
     }
   }

@@ -86,7 +86,7 @@ export class SubscriptionRequests {
       (request.partitions ?? []).map(async (partition) => {
         const key = { groupId: request.groupId ?? '', topicId, partition }
         hold(key)
-        return open(key).status()
+        return open(key).status(request.endsPauses === true)
       }),
     )
     return { shareStatus: { partitions: all } }

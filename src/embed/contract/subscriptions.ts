@@ -85,6 +85,8 @@ export interface Subscription extends SubscriptionSettings {
     readonly offset: number | null
     readonly attempt: number | null
   } | null
+  /** When a record that has failed is tried next, or null if none waits for that. */
+  readonly nextAttemptAt?: number | null
   /** What holds the subscription up, other than its receiver. */
   readonly problem: string | null
   /** What is wrong with the subscription, the commands that mend it, and when that ends. */
@@ -108,8 +110,9 @@ export interface Subscription extends SubscriptionSettings {
   } | null
 }
 
-/** Adds `adopt` for the CLI. `Subscriptions` gets no more members, since programs implement it. */
-export type AdoptableSubscriptions = Subscriptions & Record<'adopt', Subscriptions['resume']>
+/** Adds verbs for the CLI. `Subscriptions` gets no more members, since programs implement it. */
+export type AdoptableSubscriptions = Subscriptions &
+  Record<'adopt' | 'retry', Subscriptions['resume']>
 
 /** `httpUrl` may be a function, for a cluster whose nodes come and go. */
 export function subscriptionsAt(
@@ -136,6 +139,7 @@ export function subscriptionsAt(
     pause: (name) => sendFor('POST', name, '/pause'),
     resume: (name) => sendFor('POST', name, '/resume'),
     adopt: (name) => sendFor('POST', name, '/adopt'),
+    retry: (name) => sendFor('POST', name, '/retry'),
     redrive: (name) => sendFor('POST', name, '/redrive'),
     delete: (name) => sendFor('DELETE', name),
   }

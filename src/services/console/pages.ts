@@ -157,6 +157,7 @@ export const PAGES: readonly PageRow[] = [
       ['POST', 'webhooks/:name', 'change a webhook', changeAction('http', 'change')],
       ['POST', 'webhooks/:name/pause', 'pause a webhook', changeAction('http', 'pause')],
       ['POST', 'webhooks/:name/resume', 'resume a webhook', changeAction('http', 'resume')],
+      ['POST', 'webhooks/:name/retry', 'retry a webhook', changeAction('http', 'retry')],
       ['POST', 'webhooks/:name/redrive', 'redrive a webhook', changeAction('http', 'redrive')],
       ['DELETE', 'webhooks/:name', 'delete a webhook', changeAction('http', 'delete')],
     ],

@@ -46,6 +46,7 @@ export async function describe(client: KafkaClient, subscription: Subscription, 
       reason: lastFailure.reason,
       ...(lastFailure.record ?? { partition: null, offset: null, attempt: null }),
     },
+    nextAttemptAt: state === 'active' ? figures.nextAttemptAt : null,
     problem: problemOf(subscription, figures, refusal),
     notices: webhookNotices(subscription, figures, refusal, client.world.clock.now()),
     redrive: progressOf(subscription),
@@ -62,7 +63,14 @@ export async function figuresOf(
     ifKnown(client, topicExists(client, subscription.topic)),
     ifKnown(client, deadLettersOf(client, subscription)),
   ])
-  return { hasTopic, deadLetters, isStalled: null, lostRecords: null, ...status }
+  return {
+    hasTopic,
+    deadLetters,
+    isStalled: null,
+    nextAttemptAt: null,
+    lostRecords: null,
+    ...status,
+  }
 }
 
 function statusOf(client: KafkaClient, subscription: Subscription) {

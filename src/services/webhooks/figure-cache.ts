@@ -3,7 +3,13 @@ import { figuresOf } from './description.ts'
 import type { Figures } from './notices.ts'
 import type { Subscription } from './subscription.ts'
 
-const UNKNOWN: Figures = { hasTopic: null, isStalled: null, lostRecords: null, deadLetters: null }
+const UNKNOWN: Figures = {
+  hasTopic: null,
+  isStalled: null,
+  nextAttemptAt: null,
+  lostRecords: null,
+  deadLetters: null,
+}
 /** Each subscription adds this to the pause between two rounds, so that the load does not grow. */
 const PAUSE_OF_EACH_MS = 50
 

@@ -3,12 +3,13 @@ import { KEEP_LONGER } from '../notices/choices.ts'
 import { type Notice, noticeOf, ottla } from '../notices/notice.ts'
 import { failed, heldUp } from '../notices/stopped-work.ts'
 import { hasOpenFailure } from './metrics.ts'
-import type { Subscription } from './subscription.ts'
+import { retryDelayAfter, type Subscription } from './subscription.ts'
 
 /** What the cluster knows of a subscription. Unknown figures are null. */
 export interface Figures {
   readonly hasTopic: boolean | null
   readonly isStalled: boolean | null
+  readonly nextAttemptAt: number | null
   readonly lostRecords: number | null
   readonly deadLetters: number | null
 }
@@ -48,7 +49,10 @@ export function webhookNotices(
     const text = 'its receiver has disabled it with the status 410'
     notices.push(failed(name, text, command('resume'), losses.length > 0 ? [RESUME_ONCE] : []))
   } else if (isFailing && hasOpenFailure(subscription, nowMs)) {
-    notices.push(failed(name, `it cannot deliver: ${lastFailure?.reason}`, command('redrive')))
+    const attempt = lastFailure?.record?.attempt
+    const isRetried = attempt !== undefined && retryDelayAfter(subscription, attempt) !== undefined
+    const remedy = command(isRetried || figures.nextAttemptAt !== null ? 'retry' : 'redrive')
+    notices.push(failed(name, `it cannot deliver: ${lastFailure?.reason}`, remedy))
   }
   if (figures.deadLetters) {
     const text = `it has given up ${countWithNoun(figures.deadLetters, 'record')}, now in ${subject}`

@@ -3,6 +3,7 @@ import { BrokerError } from '../../client/broker-error.ts'
 import { deleteGroups } from '../../client/groups.ts'
 import { Leaders } from '../../client/leaders.ts'
 import { moveShareGroup } from '../../client/share-offsets.ts'
+import { shareStatus } from '../../client/share-status.ts'
 import { type Start, startingPoints } from '../../client/starting-points.ts'
 import { topicExists } from '../../client/topic-existence.ts'
 import { DAY_MS } from '../../config/keys/row.ts'
@@ -138,6 +139,20 @@ export class Webhooks {
       const acceptedLostRecords = figures.lostRecords ?? now.acceptedLostRecords
       return { ...now, state: 'active', loss: null, acceptedLostRecords }
     })
+  }
+
+  /** Ends the pauses of the records that have failed. Their next attempt counts like any other. */
+  async retry(subscription: Subscription): Promise<Subscription> {
+    const { name, state, topic } = subscription
+    if (state !== 'active') {
+      throw new SubscriptionError(
+        'conflict',
+        `${name} is ${state}, and sends nothing; resume it first`,
+      )
+    }
+    const group = { groupId: groupOf(subscription), topic }
+    await shareStatus(this.#context.client, group, { endsPauses: true })
+    return subscription
   }
 
   /** Begins to send the present dead letters again, unless a redrive is under way. */

@@ -44,6 +44,7 @@ const WEBHOOKS: HttpRow[] = [
   ['PATCH /v1/subscriptions/:name', 'cluster read', { url: '$receiver' }],
   ['POST /v1/subscriptions/:name/pause', 'cluster describe'],
   ['POST /v1/subscriptions/:name/resume', 'cluster read'],
+  ['POST /v1/subscriptions/:name/retry', 'cluster read'],
   ['POST /v1/subscriptions/:name/redrive', 'cluster read'],
   ['POST /v1/subscriptions/:name/rotate', 'cluster read', {}],
   ['POST /v1/subscriptions/:name/adopt', 'cluster read'],

@@ -260,6 +260,7 @@ export const webConsole: Door = {
     ['POST /api/webhooks/:name', 'cluster read', { url: '$receiver' }],
     ['POST /api/webhooks/:name/pause', 'cluster describe'],
     ['POST /api/webhooks/:name/resume', 'cluster read'],
+    ['POST /api/webhooks/:name/retry', 'cluster read'],
     ['POST /api/webhooks/:name/redrive', 'cluster read'],
     ['DELETE /api/webhooks/:name', 'cluster describe'],
     ['GET /api/connectors/:name/config', 'cluster'],

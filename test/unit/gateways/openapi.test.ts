@@ -145,7 +145,7 @@ describe('the OpenAPI file', () => {
     await visit('POST /v1/subscriptions', { name: 'hook', topic: 'orders', url })
     await visit('PATCH /v1/subscriptions/{name}', { concurrency: 2 })
     await visit('POST /v1/subscriptions/{name}/rotate', {})
-    for (const action of ['pause', 'resume', 'adopt', 'redrive']) {
+    for (const action of ['pause', 'resume', 'adopt', 'retry', 'redrive']) {
       await visit(`POST /v1/subscriptions/{name}/${action}`)
     }
 

@@ -571,7 +571,9 @@ describe('ottla subscription', () => {
     const created = await run('create', 'cli', '-t', topic, '--url', hook.url, ...options)
     await send(topic, '1')
     verified(/whsec_\S+/.exec(created.stdout)?.[0] ?? '', (await hook.received(1))[0]!)
-    await soon(async () => (await run('list')).stdout).toMatch(/cli +topic-\d+ +active +0 +1 +http/)
+    await soon(async () => (await run('list')).stdout).toMatch(
+      /cli +topic-\d+ +failing +0 +1 +http/,
+    )
     const { stdout } = await run('describe', 'cli')
     expect(stdout).toMatch(/last failure +\S+Z the receiver answered with status 500 \(partition 0/)
     expect(stdout).toMatch(/retry delays +1m30s, 2h\n/)

@@ -2,6 +2,7 @@ import { durationText } from '../../../base/duration.ts'
 import { withoutPasswords } from '../../../base/secrets.ts'
 import type { Subscription } from '../../../embed/contract/subscriptions.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
+import { webhookStanding } from '../../../services/webhooks/standing.ts'
 import { noticesText } from './notices-output.ts'
 import { facts, type Output, table } from './output.ts'
 import { ownerText } from './owner-text.ts'
@@ -10,9 +11,9 @@ const shown = (it: Subscription) => ({ ...it, url: withoutPasswords(it.url) })
 
 export function listOutput(all: readonly Subscription[]): Output {
   // Only the URL's origin is shown, since its path may hold a token and is often long.
-  const rows = all.map(({ name, topic, state, problem, lag, deadLetters, url, owner }) => [
-    ...[name, topic, state === 'active' && problem !== null ? 'held up' : state],
-    ...[lag, deadLetters, new URL(url).origin, ownerText({ owner })],
+  const rows = all.map((each) => [
+    ...[each.name, each.topic, webhookStanding(each), each.lag, each.deadLetters],
+    ...[new URL(each.url).origin, ownerText(each)],
   ])
   const columns = ['name', 'topic', 'state', 'lag', 'dead letters', 'receiver', 'owner']
   return { json: all.map(shown), text: table(columns, rows, 'no subscriptions').text }
@@ -20,6 +21,7 @@ export function listOutput(all: readonly Subscription[]): Output {
 
 export function descriptionOutput(subscription: Subscription): Output {
   const { name, state, problem, lastFailure, redrive, lostRecords, headerNames = [] } = subscription
+  const { nextAttemptAt } = subscription
   const { text } = facts(name, [
     ['state', state === 'disabled' ? 'disabled by its receiver (410), until it is resumed' : state],
     ...(problem === null ? [] : [['held up', problem] as const]),
@@ -30,6 +32,7 @@ export function descriptionOutput(subscription: Subscription): Output {
     ...(lostRecords ? [['lost', `${lostRecords} removed before their delivery`] as const] : []),
     ['dead letters', `${subscription.deadLetters ?? '-'} in ${subscription.deadLetterTopic}`],
     ['last failure', lastFailure && failureText(lastFailure)],
+    ...(nextAttemptAt ? [['next attempt', dateAt(nextAttemptAt).toISOString()] as const] : []),
     ...(redrive === null ? [] : [['redrive', redriveText(redrive)] as const]),
     ['filter', subscription.filter],
     ['payload', `${subscription.cloudEvents ? 'CloudEvents, else ' : ''}${subscription.payload}`],

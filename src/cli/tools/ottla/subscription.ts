@@ -82,6 +82,12 @@ export const command: ClientCommand = {
     adopt: verb('NAME', 'become its owner, whose permissions it has', async (subscriptions, name) =>
       done(`adopted ${name}`, await subscriptions.adopt(name)),
     ),
+    retry: verb('NAME', 'try the records that have failed again now', async (subscriptions, name) =>
+      done(
+        `no record of ${name} waits for its next attempt any more`,
+        await subscriptions.retry(name),
+      ),
+    ),
     redrive: verb('NAME', 'send each dead letter once more', redrive, {
       'no-wait': { doc: 'return at once; describe shows the progress' },
     }),

@@ -75,6 +75,9 @@ export const paths = {
   '/v1/subscriptions/{name}/adopt': {
     post: onOne('adoptSubscription', 'Become its owner', SHOWN),
   },
+  '/v1/subscriptions/{name}/retry': {
+    post: onOne('retrySubscription', 'Try the records that have failed again now', SHOWN),
+  },
   '/v1/subscriptions/{name}/redrive': {
     post: onOne('redriveSubscription', 'Send each dead letter once more', {
       202: answer('The redrive has begun, or one was under way.', 'Subscription'),
@@ -164,6 +167,7 @@ const shown = {
     },
     ['object', 'null'],
   ),
+  nextAttemptAt: figure('When a record that has failed is tried next, in ms since 1970.'),
   problem: { type: ['string', 'null'], description: 'What holds it up, other than its receiver.' },
   notices: listOf(
     allOf({

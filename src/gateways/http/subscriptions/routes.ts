@@ -92,6 +92,7 @@ export function subscriptionRoutes(gateway: Gateway): GatewayPart {
       ['POST', `${PATH}/:name/pause`, handler(MANAGE, (call) => api.pause(call))],
       ['POST', `${PATH}/:name/resume`, handler(MANAGE, (call) => api.resume(call))],
       ['POST', `${PATH}/:name/adopt`, handler(MANAGE, (call) => api.adopt(call))],
+      ['POST', `${PATH}/:name/retry`, handler(MANAGE, (call) => api.retry(call))],
       ['POST', `${PATH}/:name/redrive`, handler(MANAGE, (call) => api.redrive(call))],
       ['POST', `${PATH}/:name/rotate`, handler(MANAGE, (call) => api.rotate(call))],
     ],
@@ -184,6 +185,10 @@ class SubscriptionsApi {
 
   async resume(call: Call): Promise<HttpResponse> {
     return this.#show(200, await this.#webhooks.resume(await this.#findToSend(call)))
+  }
+
+  async retry(call: Call): Promise<HttpResponse> {
+    return this.#show(200, await this.#webhooks.retry(await this.#findToSend(call)))
   }
 
   async redrive(call: Call): Promise<HttpResponse> {

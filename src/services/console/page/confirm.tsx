@@ -7,6 +7,8 @@ import { notify } from './notices.tsx'
 interface ConfirmProps {
   /** The label of the button that opens the dialog, and of the one that confirms. */
   readonly verb: string
+  /** The dialog's title, if the verb and `what` do not make one. */
+  readonly title?: string
   /** The words that follow the verb in the dialog's title. */
   readonly what: string
   readonly request: Readonly<Parameters<typeof change>>
@@ -47,7 +49,7 @@ function Question(props: ConfirmProps & Closing) {
   }
   return (
     <Dialog
-      title={`${verb} ${what}`}
+      title={props.title ?? `${verb} ${what}`}
       action={verb}
       isDisabled={props.whyNot !== undefined}
       {...{ isDestructive, submit, close }}

@@ -144,7 +144,7 @@ export const NOT_READS = [
     query: 'accept adopt create delete replace start stop worker',
     quota: 'set unset',
     schema: 'delete register',
-    subscription: 'adopt create delete pause redrive resume',
+    subscription: 'adopt create delete pause redrive resume retry',
     topic: 'alter create delete trim',
     user: 'create delete update',
   }).flatMap(([noun, verbs]) => verbs.split(' ').map((verb) => `${noun} ${verb}`)),

@@ -1,5 +1,6 @@
 import { useContext } from 'preact/hooks'
 import type { WebhookRow } from '../../../listings.ts'
+import { webhookStanding } from '../../../webhooks/standing.ts'
 import { Confirm } from '../confirm.tsx'
 import { Opener } from '../dialog.tsx'
 import { WebhookForm } from '../forms/webhook.tsx'
@@ -10,7 +11,14 @@ import { ServiceList, Session, WithService } from '../service.tsx'
 import { count, formatCount, time } from '../words.ts'
 import { WorkNotices } from '../work-notices.tsx'
 
-const TAG_CLASSES = { active: 'good', paused: '', disabled: 'bad' }
+const TAG_CLASSES = {
+  active: 'good',
+  paused: '',
+  disabled: 'bad',
+  'held up': 'bad',
+  failing: 'bad',
+  retrying: 'busy',
+}
 
 export function Page({ parts: [name], query }: PageAddress) {
   const isOn = useContext(Session)?.services?.includes('http')
@@ -39,6 +47,7 @@ export function Page({ parts: [name], query }: PageAddress) {
             { head: 'State', isPlain: true, cell: tagOf },
             { head: 'Topic', cell: ({ topic }) => <a href={placeOf('topics', topic)}>{topic}</a> },
             { head: 'Receiver', cell: ({ origin }) => origin },
+            { head: 'Next attempt', cell: nextAttemptOf },
             { head: 'Lag', isNumber: true, cell: ({ lag }) => count(lag) },
             { head: 'Dead letters', isNumber: true, cell: ({ deadLetters }) => count(deadLetters) },
           ]}
@@ -66,6 +75,7 @@ function Details({ webhook }: { readonly webhook: WebhookRow }) {
       <Facts
         of={{
           State: tagOf(webhook),
+          ...(webhook.nextAttemptAt !== null && { 'Next attempt': nextAttemptOf(webhook) }),
           Lag: count(webhook.lag),
           'Dead letters': count(webhook.deadLetters),
           'Lost records': count(webhook.lostRecords),
@@ -128,6 +138,18 @@ function Buttons({ webhook }: { readonly webhook: WebhookRow }) {
           It sends the records that have waited.
         </Confirm>
       )}
+      {webhook.nextAttemptAt !== null && (
+        <Confirm
+          verb="Try now"
+          title={`Try the records of ${name} now`}
+          what={name}
+          request={[`${path}/retry`, {}]}
+          done={`The records of ${name} are due now.`}
+        >
+          Each record that has failed gets its next attempt at once. If that is its last one and
+          fails too, it becomes a dead letter. A receiver’s Retry-After still holds.
+        </Confirm>
+      )}
       {Boolean(deadLetters) && (
         <Confirm
           verb="Redrive"
@@ -151,7 +173,11 @@ function Buttons({ webhook }: { readonly webhook: WebhookRow }) {
   )
 }
 
-function tagOf({ state, problem }: WebhookRow) {
-  if (problem !== null) return <span class="tag bad">held up</span>
-  return <span class={`tag ${TAG_CLASSES[state]}`}>{state}</span>
+function tagOf(webhook: WebhookRow) {
+  const standing = webhookStanding(webhook)
+  return <span class={`tag ${TAG_CLASSES[standing]}`}>{standing}</span>
+}
+
+function nextAttemptOf({ nextAttemptAt }: WebhookRow): string {
+  return nextAttemptAt === null ? '–' : time(nextAttemptAt).slice(0, 19)
 }
