@@ -83,7 +83,8 @@ export const SETS = {
       services: 'new-topics,own-topics,secret-commands,secrets,state-topics',
       'services/connect/files': 'changing-types,exactly-once,options',
       'services/connect/runtime': 'sink-group',
-      'services/console': 'acting,copying,figures,finding,outages,search,services,stuck',
+      'services/console':
+        'acting,copying,edits,figures,finding,outages,redrive,search,services,stuck,webhook-retries',
       'services/registry': 'lasting-ids,registry,stored-versions,subject-acls',
       'services/schemas': '*-properties,json-schema,record-decoder,samples,schema-workers',
       'services/sql': 'changing-json,other-dialects',

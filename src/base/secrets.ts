@@ -48,6 +48,19 @@ export function withoutSecretOptions(sql: string): string {
   return sql.replace(SQL_OPTION, shown)
 }
 
+/**
+ * Undoes `withoutSecretOptions` in an edited script, with the values of the `stored` one. `lacking`
+ * is called for a hidden option unless that has exactly one value for its key.
+ */
+export function withSecretOptionsOf(stored: string, sql: string, lacking: (key: string) => never) {
+  const options = Map.groupBy(stored.matchAll(SQL_OPTION), ([, , key]) => key)
+  return sql.replace(SQL_OPTION, (option, start: string, key: string, value: string) => {
+    if (value !== HIDDEN) return option
+    const [only, ...others] = new Set(options.get(key)?.map(([, , , each]) => each))
+    return only === undefined || others.length > 0 ? lacking(key) : `${start}${only}'`
+  })
+}
+
 function replacingPasswords(text: string, replace: (part: string, isLogin: boolean) => string) {
   const lines = text.split('\n').map((line) => {
     // A password may contain any character, so the login ends only at the last `@`.

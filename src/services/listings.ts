@@ -21,6 +21,8 @@ export interface WebhookRow {
   readonly headerNames: readonly string[]
   readonly deadLetterTopic: string
   readonly group: string
+  /** The basis of an edit. It changes with each setting, also with those that are not shown. */
+  readonly revision: string
   readonly owner: string | null
   /** The lag, lost records and dead letters are null if the cluster does not answer in time. */
   readonly lag: number | null
@@ -36,6 +38,15 @@ export interface WebhookRow {
     readonly done: number
     readonly failed: number
   } | null
+}
+
+/** The outcome of registering a schema in a subject. */
+export interface Registered {
+  /** The version that has the schema. */
+  readonly version: number
+  readonly latest: number
+  /** False if that version was there before. */
+  readonly isNew: boolean
 }
 
 export interface MqttClientRow {

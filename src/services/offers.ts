@@ -1,4 +1,4 @@
-import type { JsonObject } from '../base/json/json.ts'
+import type { Json, JsonObject } from '../base/json/json.ts'
 import type { HttpRequest } from '../env/env.ts'
 import type { EndUser } from '../http/listener-security.ts'
 import type {
@@ -28,11 +28,7 @@ export interface Offers {
     readonly webhooks: List<WebhookRow>
     webhook(order: Order): Promise<WebhookRow>
   }
-  readonly sql?: {
-    readonly host: string
-    /** Gives a query another script. Its check ends if `request` does. */
-    replace(order: Order, request: HttpRequest, sql: string): Promise<void>
-  }
+  readonly sql?: Changes<'create' | 'replace' | 'stop' | 'start' | 'delete'>
   readonly mqtt?: { readonly clients: List<MqttClientRow>; readonly devices: List<DeviceRow> }
   readonly kinesis?: { readonly streams: List<StreamRow> }
   readonly pubsub?: { readonly subscriptions: List<PubSubRow> }
@@ -41,7 +37,8 @@ export interface Offers {
 export interface Changes<Verb extends string> {
   /** The address of the service's own port. */
   readonly host: string
-  change(verb: Verb, order: Order): Promise<void>
+  /** Resolves to what the page is told of the outcome, if anything. */
+  change(verb: Verb, order: Order): Promise<unknown>
 }
 
 /** A request from the console to a service: its user, the name of its target, and its body. */
@@ -50,6 +47,10 @@ export interface Order {
   readonly address: string
   readonly name: string
   readonly json: JsonObject
+  /** What the form of an edit was filled with, for `requireBasis`. It is not in `json`. */
+  readonly basis: Json | undefined
+  /** Slow checks end when this request does. */
+  readonly http: HttpRequest
 }
 
 export type List<Row> = (user: EndUser, selection: Selection) => Promise<Listing<Row>>

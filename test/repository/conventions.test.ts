@@ -163,7 +163,6 @@ describe('conventions', () => {
       'broker-context.ts makeBrokerContext': 95,
       'calls.ts compileCall': 73,
       'coordinators.ts makeCoordinators': 88,
-      'editor.tsx Editor': 79,
       'fan-out.ts startFanOut': 79,
       'metadata-delta.ts replay': 99,
       'serve-parent.ts serveParent': 71,
@@ -171,7 +170,7 @@ describe('conventions', () => {
       'streaming-pull.ts streamingPullOf': 92,
       'subject.tsx Versions': 83,
       'topic-clients.ts topicClients': 122,
-      'webhook.tsx WebhookForm': 112,
+      'webhook.tsx WebhookForm': 85,
     }
     const long = sourcesBelow('src').flatMap(longFunctionsIn)
     expect(long.filter(({ name, lines }) => lines > (exceptions[name] ?? 0))).toEqual([])

@@ -7,7 +7,7 @@ import { promptly } from './outages.ts'
 import { type Action, type ConsoleRequest, forLog, numberIn, type View } from './request.ts'
 import { isLocal } from './write-access.ts'
 
-type Changing = 'registry' | 'connect' | 'http'
+type Changing = 'registry' | 'connect' | 'http' | 'sql'
 type Verbs = { readonly [Name in Changing]: Parameters<NonNullable<Offers[Name]>['change']>[0] }
 
 export const PAGE_ROWS = 100
@@ -35,12 +35,6 @@ export function changeAction<Name extends Changing>(service: Name, verb: Verbs[N
     requireReach(request, offer, service)
     return offer.change(verb, orderOf({ ...request, name }, body.fields))
   }
-}
-
-export const replaceQuery: Action[3] = (request) => {
-  const offer = running(request.offers?.sql, 'sql')
-  requireReach(request, offer, 'sql')
-  return offer.replace(orderOf(request), request.http, request.body.text('sql'))
 }
 
 export function webhookData(request: ConsoleRequest): Promise<unknown> {
@@ -75,6 +69,7 @@ function requireReach(
   throw new HttpError(403, `the ${service} port is only for this machine, and so are its changes`)
 }
 
-function orderOf({ user, http, name }: ConsoleRequest, json: JsonObject = {}): Order {
-  return { user, address: http.remoteAddress, name, json }
+function orderOf({ user, http, name }: ConsoleRequest, body: JsonObject = {}): Order {
+  const { basis, ...json } = body
+  return { user, address: http.remoteAddress, name, json, basis, http }
 }

@@ -8,7 +8,7 @@ import { exportRecords, exportSize } from './export.ts'
 import { deleteGroup } from './group-deletion.ts'
 import { groupDetails, groupsData, groupsOfTopic } from './groups.ts'
 import { keyHistory } from './key-history.ts'
-import { changeAction, connectorConfig, listView, replaceQuery, webhookData } from './offered.ts'
+import { changeAction, connectorConfig, listView, webhookData } from './offered.ts'
 import { planReset, resetOffsets } from './offset-reset.ts'
 import { overviewData } from './overview.ts'
 import { rateData } from './rate.ts'
@@ -20,7 +20,15 @@ import type { Action, View } from './request.ts'
 import { sampleData, schemaData, subjectDetails, subjectsData } from './schemas.ts'
 import { produce, resend } from './sending.ts'
 import { queriesData, runSql, sqlData } from './sql.ts'
-import { addPartitions, configure, create, planTrim, remove, trim } from './topic-changes.ts'
+import {
+  addPartitions,
+  configure,
+  create,
+  planSetting,
+  planTrim,
+  remove,
+  trim,
+} from './topic-changes.ts'
 import { topicClients } from './topic-clients.ts'
 import { topicDetails, topicSizes, topicsData } from './topics.ts'
 import { trafficData } from './traffic.ts'
@@ -68,6 +76,7 @@ export const PAGES: readonly PageRow[] = [
       ['topics/:name/rate', rateData],
       ['topics/:name/redrive', planRedrive],
       ['topics/:name/trim', planTrim],
+      ['topics/:name/settings', planSetting],
     ],
     actions: [
       ['POST', 'topics', 'create a topic', create],
@@ -102,7 +111,13 @@ export const PAGES: readonly PageRow[] = [
       ['sql', runSql, 'POST'],
       ['queries', queriesData],
     ],
-    actions: [['POST', 'queries/:name', 'replace a query', replaceQuery]],
+    actions: [
+      ['POST', 'queries', 'create a query', changeAction('sql', 'create')],
+      ['POST', 'queries/:name', 'replace a query', changeAction('sql', 'replace')],
+      ['POST', 'queries/:name/stop', 'stop a query', changeAction('sql', 'stop')],
+      ['POST', 'queries/:name/start', 'start a query', changeAction('sql', 'start')],
+      ['DELETE', 'queries/:name', 'delete a query', changeAction('sql', 'delete')],
+    ],
   },
   {
     name: 'connectors',

@@ -1,13 +1,21 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
-import { alterConfigs, type ConfigChange, ResourceType } from '../../client/configs.ts'
+import {
+  alterConfigs,
+  type ConfigChange,
+  describeConfigs,
+  ResourceType,
+} from '../../client/configs.ts'
 import { plannedOffsets } from '../../client/group-offsets.ts'
 import { bordersOf } from '../../client/partition-sizes.ts'
 import { deleteRecords } from '../../client/records-deletion.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import { createPartitions, createTopic, deleteTopics, describeTopics } from '../../client/topics.ts'
+import { inMilliseconds, withMilliseconds } from '../../config/with-milliseconds.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { mayManageTopic } from '../../security/acls/topic-rights.ts'
+import { ifAllowed } from '../refusals.ts'
+import { requireBasis } from '../stale-edits.ts'
 import type { OffsetChange } from './data.ts'
 import { destinationIn } from './offset-reset.ts'
 import {
@@ -23,9 +31,10 @@ import { requirePlannedTopics, requireShownTopic, topicIds } from './same-topic.
 import { allChosen } from './topics.ts'
 
 const MAX_INT16 = 2 ** 15 - 1
+const ONLY_WITH_DELETE = 'a topic can be trimmed only if its cleanup.policy has delete'
 /** Messages for the error codes of DeleteRecords, whose response has none. */
 const TRIM_REFUSALS: ReadonlyMap<number, string> = new Map([
-  [ErrorCode.POLICY_VIOLATION, 'a topic can be trimmed only if its cleanup.policy has delete'],
+  [ErrorCode.POLICY_VIOLATION, ONLY_WITH_DELETE],
   [ErrorCode.OFFSET_OUT_OF_RANGE, 'an offset is beyond the end of its partition'],
 ])
 
@@ -50,7 +59,7 @@ export async function create(request: ActionRequest): Promise<void> {
       name,
       partitionCount,
       replicationFactor,
-      configs: new Map(settings),
+      configs: withMilliseconds(settings),
     })
   } catch (error) {
     const isBadName =
@@ -70,18 +79,34 @@ export async function remove(request: ActionRequest): Promise<void> {
   await deleteTopics(client, [name])
 }
 
-/** Applies the body's `settings`, a list of `name` and `value`. Null restores the default. */
+/**
+ * Has the cluster check the query's `value` for its `setting`, and resolves to the value that would
+ * be stored. Without a value, that is null for the default.
+ */
+export async function planSetting(request: ConsoleRequest): Promise<{ value: string | null }> {
+  const { client, user, name, query } = request
+  authorize(user, 'ALTER_CONFIGS', 'TOPIC', name)
+  const change = changeOf(query.get('setting') ?? '', query.get('value') ?? undefined)
+  await alterConfigs(client, { type: ResourceType.topic, name }, [change], { validateOnly: true })
+  return { value: change.operation === 'delete' ? null : change.value }
+}
+
+/**
+ * Applies the body's `settings`, a list of `name`, `value` and `basis`. The value null restores the
+ * default. Kafka cannot make the change depend on the basis, so that is compared just before.
+ */
 export async function configure(request: ActionRequest): Promise<void> {
   const { client, user, name, body, note } = request
-  const changes = body.list('settings').map((each): ConfigChange => {
-    const [setting, value] = [each.text('name'), each.optionalText('value')]
-    return value === undefined
-      ? { name: setting, operation: 'delete' }
-      : { name: setting, operation: 'set', value }
-  })
+  const settings = body.list('settings')
+  const changes = settings.map((each) => changeOf(each.text('name'), each.optionalText('value')))
   authorize(user, 'ALTER_CONFIGS', 'TOPIC', name)
   note({ changes })
   await requireShownTopic(request)
+  const present = await settingsOf(request)
+  for (const each of present === undefined ? [] : settings) {
+    const setting = each.text('name')
+    requireBasis(each.fields['basis'], present?.get(setting), `${setting} of ${name}`)
+  }
   await alterConfigs(client, { type: ResourceType.topic, name }, changes)
 }
 
@@ -106,6 +131,9 @@ export async function planTrim(request: ConsoleRequest): Promise<OffsetChange[]>
   if (typeof destination === 'object' && 'shiftBy' in destination) {
     throw new HttpError(400, 'a topic is trimmed to an offset, a time or its end')
   }
+  refuseInternal(request, name)
+  const policy = (await settingsOf(request))?.get('cleanup.policy') ?? 'delete'
+  if (!policy.includes('delete')) throw new HttpError(400, ONLY_WITH_DELETE)
   // The id is read first, so that offsets of an older topic never get the id of a newer one.
   const ids = await topicIds(client, [name])
   const partitions = await allChosen(client, name, query.get('partition'))
@@ -148,6 +176,17 @@ export async function trim(request: ActionRequest): Promise<void> {
   const others = refused.length < results.length ? '; the other partitions are trimmed' : ''
   const reason = TRIM_REFUSALS.get(first.code) ?? first.message
   throw new BrokerError(first.code, reason + others)
+}
+
+function changeOf(name: string, value: string | undefined): ConfigChange {
+  if (value === undefined) return { name, operation: 'delete' }
+  return { name, operation: 'set', value: inMilliseconds(name, value) }
+}
+
+/** Resolves to the topic's settings, or to undefined if the console's client may not see them. */
+async function settingsOf({ client, name }: ConsoleRequest) {
+  const described = await ifAllowed(describeConfigs(client, [{ type: ResourceType.topic, name }]))
+  return described && new Map(described.flat().map((each) => [each.name, each.value]))
 }
 
 async function partitionCountOf({ client, name }: ConsoleRequest): Promise<number> {

@@ -80,12 +80,13 @@ export class Configuration {
     return has ? this.settingsFor(scope) : undefined
   }
 
-  /** Returns the settings after the change. */
-  async changeSettings(scope: string, change: JsonObject): Promise<Settings> {
+  /** Returns the settings after the change. `check` may refuse it at the moment of the write. */
+  async changeSettings(scope: string, change: JsonObject, check = () => {}): Promise<Settings> {
     mustBeValidScope(scope)
     for (const field of ignoredFieldsIn(change)) this.#onIgnoredField?.(field)
     return this.#log.change(() => {
       this.mustBeWritable(scope)
+      check()
       const before = this.#stored.settings.get(scope)
       const settings = changedSettings(before ?? {}, change)
       if (change['alias'] && nameOf(scope) === '') {

@@ -59,6 +59,13 @@ export type Progress = {
   readonly lastUnreadable: string | null
 }
 
+/** What the console is told of a change to a query. */
+export interface QueryOutcome {
+  readonly state: QueryData['state']
+  /** False if the query had this script already. */
+  readonly isChanged: boolean
+}
+
 /** A continuous query. Times are in milliseconds since 1970. */
 export interface QueryData extends Progress {
   readonly name: string

@@ -19,6 +19,14 @@ export interface Change {
   readonly job: JobDescription
 }
 
+interface NewQuery {
+  readonly name: string
+  readonly text: string
+  readonly replacesFailed?: boolean
+  /** The advice for a name that is taken. */
+  readonly ifTaken?: string
+}
+
 const HOW_TO_REPLACE =
   'To keep its state, use ottla query replace, or send "replace": true beside "sql"'
 
@@ -32,7 +40,7 @@ const FAILING_MS = 60_000
 export async function createQuery(
   parts: QueryParts,
   caller: Caller,
-  { name, text, replacesFailed }: { name: string; text: string; replacesFailed: boolean },
+  { name, text, replacesFailed = false, ifTaken = HOW_TO_REPLACE }: NewQuery,
 ): Promise<Change> {
   const [{ user, request }, { tasks, queries }, sql] = [caller, parts, storedScript(text)]
   const check = () => tasks.check(caller, sql)
@@ -49,16 +57,20 @@ export async function createQuery(
     })
     const hasFailed = lastError !== null && lastError.time > stoppedMs - FAILING_MS
     if (replacesFailed && hasFailed) return replaceQuery(parts, caller, name, sql)
-    throw new HttpError(409, `${error.message}. ${HOW_TO_REPLACE}`)
+    throw new HttpError(409, `${error.message}. ${ifTaken}`)
   }
 }
 
-/** Gives a query another script, if that can go on from its state. A stopped one stays stopped. */
+/**
+ * Gives a query another script, if that can go on from its state. A stopped one stays stopped.
+ * `requireShown` may refuse the script that would be replaced, also at the moment of the write.
+ */
 export async function replaceQuery(
   { tasks, queries }: QueryParts,
   caller: Caller,
   name: string,
   text: string,
+  requireShown: (present: string) => void = () => {},
 ): Promise<Change> {
   const [{ user, request }, sql] = [caller, storedScript(text)]
   let former: Job | undefined
@@ -69,6 +81,7 @@ export async function replaceQuery(
   if (former === undefined || sqlOf(former.definition) === sql)
     return { isNew: false, isReplaced: false, job: described }
   const { id } = former
+  requireShown(sqlOf(former.definition))
   // The state has records of the former inputs, which the new script could write out.
   if (!isOwner(user, former))
     await queries.checkRights(user, { reads: former.reads, writes: [], groups: [] })
@@ -79,6 +92,8 @@ export async function replaceQuery(
   await queries.checkRights(user, resources)
   const job = await queries.change(user, name, (present) => {
     if (present.id !== id) throw new HttpError(409, `the query ${name} was created anew meanwhile`)
+    // After an unknown outcome this runs again, and may find its own script.
+    if (sqlOf(present.definition) !== sql) requireShown(sqlOf(present.definition))
     const uses = { resources, address: request.remoteAddress }
     return { definition: { sql }, uses, restarts: true }
   })

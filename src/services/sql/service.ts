@@ -3,11 +3,11 @@ import { allowedBy } from '../../http/origin-guard.ts'
 import { Jobs } from '../jobs/jobs.ts'
 import type { StartService } from '../service.ts'
 import { sqlApi } from './http-api.ts'
-import { replaceQuery } from './query-changes.ts'
+import { sqlOffer } from './offer.ts'
 import { metricsOf, queryData } from './query-data.ts'
 import { queryKind } from './query-kind.ts'
 import { RequestedTasks } from './requested-tasks.ts'
-import { sqlRefusalFor, whyNoSql } from './requests.ts'
+import { whyNoSql } from './requests.ts'
 
 /** Answers SQL over HTTP, and keeps the continuous queries of the cluster running. */
 export const start: StartService = async (context) => {
@@ -35,18 +35,7 @@ export const start: StartService = async (context) => {
   if (reason !== undefined) env.logger.warn({ reason }, 'this node can run no SQL')
   return {
     url,
-    offers: {
-      sql: {
-        host: security.host,
-        async replace({ user, name }, request, sql) {
-          try {
-            await replaceQuery({ tasks, queries }, { user, request, client }, name, sql)
-          } catch (error) {
-            throw sqlRefusalFor(error) ?? error
-          }
-        },
-      },
-    },
+    offers: { sql: sqlOffer({ tasks, queries }, client, security.host) },
     restored: () => queries.restored(),
     limits: () => queries.limits(),
     metrics: () => metricsOf(queries.own.map(queryData), queries.unassigned.map(queryData)),

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import { MAX_EDITORS, type StoredUser } from '../owners.ts'
 import {
@@ -124,6 +125,20 @@ export function parseJson(json: string, name: string): unknown {
     const [place = ''] = / at position \d+/.exec(String(error)) ?? []
     throw invalid(`${name} is not valid JSON${place}`)
   }
+}
+
+/**
+ * Returns a digest of all that a user can change. The secret is a part of it, so that it does not
+ * help to guess a URL or a header.
+ */
+export function revisionOf(subscription: Subscription): string {
+  const settings = Object.entries(subscription).filter(([name]) => Object.hasOwn(SETTINGS, name))
+  const parts = [
+    subscription.id,
+    subscription.secret,
+    settings.sort(([a], [b]) => (a < b ? -1 : 1)),
+  ]
+  return createHash('sha256').update(JSON.stringify(parts)).digest('base64url')
 }
 
 export const GROUP_PREFIX = 'ottla-webhook-'

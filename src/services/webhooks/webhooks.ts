@@ -11,6 +11,7 @@ import { type LimitUse, limitUse } from '../../config/limit-use.ts'
 import { pause } from '../../env/pause.ts'
 import { editorsAfter, keepsOwner, type StoredUser } from '../owners.ts'
 import type { Metric } from '../service.ts'
+import { requireBasis } from '../stale-edits.ts'
 import { whenTopicIsKnown } from './cluster-answers.ts'
 import type { WebhookContext } from './context.ts'
 import { createDeadLetterTopic, reportRemovedLetters, waitingLetters } from './dead-letters.ts'
@@ -23,6 +24,7 @@ import {
   distance,
   groupOf,
   lettersToRedrive,
+  revisionOf,
   type Subscription,
   type TopicOffsets,
 } from './subscription.ts'
@@ -94,10 +96,12 @@ export class Webhooks {
     }
   }
 
+  /** `basis` is the revision that the user has seen, if the change is to apply only to that. */
   async change(
     subscription: Subscription,
     change: Change,
     user: StoredUser | null,
+    basis?: unknown,
   ): Promise<Subscription> {
     const { secret, ...settings } = change
     const { url, deadLetterTopic: topic = subscription.deadLetterTopic } = settings
@@ -113,7 +117,11 @@ export class Webhooks {
       }
       const changed = this.#editedBy(user, now, { ...now, ...settings, ...moved })
       if (changed.concurrency > now.concurrency) this.#checkLimits(changed)
-      return secret === undefined ? changed : this.#withSecret(changed, secret, OVERLAP_MS)
+      const result = secret === undefined ? changed : this.#withSecret(changed, secret, OVERLAP_MS)
+      // After an unknown outcome this runs again, and may find its own change.
+      const present = revisionOf(now)
+      if (present !== revisionOf(result)) requireBasis(basis, present, `the webhook ${now.name}`)
+      return result
     })
   }
 

@@ -1,10 +1,13 @@
 import { basename } from 'node:path'
-import { isExactObject, member, parseExactJson } from '../../../base/json/exact-json.ts'
 import { HIDDEN } from '../../../base/secrets.ts'
 import { fileText, lenientText } from '../../../config/file-text.ts'
-import { PropertiesError, parseProperties } from '../../../config/properties.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
-import { ConfigShapeError, configIn } from '../../../services/connect/rest/config-json.ts'
+import { ConfigShapeError } from '../../../services/connect/rest/config-json.ts'
+import {
+  connectorInText,
+  looksLikeJson,
+  MAX_CONFIG_LENGTH,
+} from '../../../services/connect/rest/config-text.ts'
 import type { ToolContext } from '../context.ts'
 import { textIn } from '../input/open-input.ts'
 import { ToolFailure } from '../tool-failure.ts'
@@ -17,8 +20,6 @@ export interface ConnectorFile {
   readonly initialState?: string | undefined
 }
 
-/** That of a request. */
-const MAX_LENGTH = 1024 * 1024
 const OF_WORKERS = /^(bootstrap\.servers|plugin\.path|(offset|config|status)\.storage\..*)$/
 
 /** Reads JSON, flat or as `{name, config}`, or properties. Throws `ToolFailure`. */
@@ -31,23 +32,20 @@ export async function readConnectorFile(path: string, context: ToolContext) {
 }
 
 function isJson(text: string, path: string): boolean {
-  return /^\s*([{[]|\/[/*])/.test(text) || /\.json$/i.test(path)
+  return looksLikeJson(text) || /\.json$/i.test(path)
 }
 
 export function connectorIn(text: string, path: string): ConnectorFile {
   const source = path === '-' ? 'standard input' : path
   const refusal = (reason: string) => new ToolFailure(`${source} ${reason}`)
   if (text.trim() === '') throw refusal('is empty')
-  if (text.length > MAX_LENGTH) throw refusal('is too large for the config of a connector')
+  if (text.length > MAX_CONFIG_LENGTH) throw refusal('is too large for the config of a connector')
   if (text.includes('\0')) throw refusal('is not UTF-8 text; expected JSON or properties')
   let file: Omit<ConnectorFile, 'source'>
   try {
-    file = isJson(text, path) ? inJson(text) : inProperties(text)
+    file = connectorInText(text, isJson(text, path))
   } catch (error) {
-    const isExpected = [SyntaxError, ConfigShapeError, PropertiesError].some(
-      (kind) => error instanceof kind,
-    )
-    if (!isExpected || !(error instanceof Error)) throw error
+    if (!(error instanceof ConfigShapeError)) throw error
     throw new ToolFailure(`${source}: ${error.message}`)
   }
   if (!file.config['connector.class']) throw refusal(whyNoConnector(file.config))
@@ -57,33 +55,6 @@ export function connectorIn(text: string, path: string): ConnectorFile {
   }
   const name = file.config['name']?.trim() || basename(path).replace(/\.\w+$|^-$/, '')
   return { ...file, source, config: name === '' ? file.config : { ...file.config, name } }
-}
-
-function inJson(text: string): Omit<ConnectorFile, 'source'> {
-  const json = parseExactJson(text, { allowsComments: true })
-  if (!isExactObject(json) || member(json, 'config') === undefined) {
-    return { config: configIn(json) }
-  }
-  const config = configIn(member(json, 'config'))
-  const [name, state] = [member(json, 'name'), member(json, 'initial_state')]
-  const initialState = typeof state === 'string' ? state : undefined
-  if (typeof name !== 'string') return { config, initialState }
-  if ((config['name'] ?? name).trim() !== name.trim()) {
-    throw new ConfigShapeError('it has one name outside its config, and another inside')
-  }
-  return { config: { ...config, name }, initialState }
-}
-
-function inProperties(text: string): Omit<ConnectorFile, 'source'> {
-  const entries = parseProperties(text).map(({ key, value }) => [key, value.trim()] as const)
-  const config = Object.fromEntries(entries)
-  if ('apiVersion' in config || 'config' in config || 'services' in config) {
-    throw new ConfigShapeError('it looks like YAML; save the config as JSON or as properties')
-  }
-  if (/^["']/.test(config['connector.class'] ?? '')) {
-    throw new ConfigShapeError('in properties, quotes are a part of the value; leave them out')
-  }
-  return { config }
 }
 
 function whyNoConnector(config: Config): string {

@@ -20,7 +20,11 @@ import {
   readRotation,
   settingsOfNew,
 } from '../../../services/webhooks/settings.ts'
-import { parseJson, type Subscription } from '../../../services/webhooks/subscription.ts'
+import {
+  parseJson,
+  revisionOf,
+  type Subscription,
+} from '../../../services/webhooks/subscription.ts'
 import {
   SubscriptionError,
   unknownSubscription,
@@ -41,6 +45,8 @@ interface Call {
   readonly user: EndUser
   readonly address: string
   readonly name: string
+  /** Only an edit in the console has one. */
+  readonly basis?: unknown
   body(): Promise<unknown>
 }
 
@@ -166,7 +172,7 @@ class SubscriptionsApi {
     const { deadLetterTopic: named } = change
     if (named !== undefined) await this.#requireForDeadLetters(call.user, named, named)
     const editor = storedUser(call.user, call.address)
-    return this.#show(200, await this.#webhooks.change(subscription, change, editor))
+    return this.#show(200, await this.#webhooks.change(subscription, change, editor, call.basis))
   }
 
   async adopt(call: Call): Promise<HttpResponse> {
@@ -231,7 +237,7 @@ class SubscriptionsApi {
 
   async #rowOf(subscription: Subscription): Promise<WebhookRow> {
     const { url, ...described } = await this.#described(subscription)
-    return { origin: new URL(url).origin, ...described }
+    return { origin: new URL(url).origin, revision: revisionOf(subscription), ...described }
   }
 
   #described(subscription: Subscription) {
@@ -239,8 +245,8 @@ class SubscriptionsApi {
   }
 }
 
-function callOf({ user, address, name, json }: Order): Call {
-  return { user: withoutSecretTopics(user), address, name, body: async () => json }
+function callOf({ user, address, name, json, basis }: Order): Call {
+  return { user: withoutSecretTopics(user), address, name, basis, body: async () => json }
 }
 
 async function bodyOf(request: HttpRequest): Promise<unknown> {

@@ -134,7 +134,7 @@ export class Connectors {
       // Another worker that started with the same file may have just created the connector.
       if (!(error instanceof HttpError && error.status === 409 && (await exists()))) throw error
     }
-    return { isNew: false, connector: await this.#replace(caller, name, config) }
+    return { isNew: false, connector: await this.replace(caller, name, config) }
   }
 
   /** Changes some keys of a config. The value null removes a key. */
@@ -146,7 +146,7 @@ export class Connectors {
     const { config } = await this.own(caller, name)
     const entries = Object.entries({ ...config, ...changes })
     const kept = entries.flatMap(([key, value]) => (value === null ? [] : [[key, value] as const]))
-    return this.#replace(caller, name, Object.fromEntries(kept), config)
+    return this.replace(caller, name, Object.fromEntries(kept), config)
   }
 
   /** Makes the caller the connector's owner. */
@@ -275,7 +275,8 @@ export class Connectors {
   }
 
   /** Replaces the config. With `basis`, it fails unless the stored config still equals that. */
-  async #replace(caller: Caller, name: string, given: Config, basis?: Config) {
+  /** Gives a connector another config. With `basis`, only if that is still the stored one. */
+  async replace(caller: Caller, name: string, given: Config, basis?: Config) {
     const config = { ...given, name }
     const settings = this.#settingsOf(caller, config)
     const { type } = settings.connector.definition

@@ -4,7 +4,7 @@ import { type Closing, Dialog, Opener } from './dialog.tsx'
 import { change } from './loading.ts'
 import { notify } from './notices.tsx'
 
-interface ConfirmProps {
+interface ConfirmProps<Result> {
   /** The label of the button that opens the dialog, and of the one that confirms. */
   readonly verb: string
   /** The dialog's title, if the verb and `what` do not make one. */
@@ -12,7 +12,8 @@ interface ConfirmProps {
   /** The words that follow the verb in the dialog's title. */
   readonly what: string
   readonly request: Readonly<Parameters<typeof change>>
-  readonly done: string
+  /** The notice afterwards. */
+  readonly done: string | ((result: Result) => string)
   /** The address to go to afterwards. */
   readonly next?: string
   /** Why the change cannot be made yet. An open dialog follows it. */
@@ -24,7 +25,7 @@ interface ConfirmProps {
 }
 
 /** A button for a change without a form, which a dialog confirms. */
-export function Confirm(props: ConfirmProps) {
+export function Confirm<Result>(props: ConfirmProps<Result>) {
   const { verb, what, request, isSmall = false } = props
   return (
     <Opener
@@ -37,13 +38,13 @@ export function Confirm(props: ConfirmProps) {
   )
 }
 
-function Question(props: ConfirmProps & Closing) {
+function Question<Result>(props: ConfirmProps<Result> & Closing) {
   // The first props are kept, so that the dialog does not change when the page's data reloads.
   const [{ verb, what, request, done, next, close, children }] = useState(props)
   const isDestructive = request[2] === 'DELETE'
   const submit = async () => {
-    await change(...request)
-    notify(done)
+    const result = await change<Result>(...request)
+    notify(typeof done === 'string' ? done : done(result))
     close()
     if (next !== undefined) location.hash = next
   }

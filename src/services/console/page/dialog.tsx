@@ -33,6 +33,8 @@ export function Opener({ label, name, look, onlyReads = false, children }: Opene
   )
 }
 
+const TYPED_FIELDS = 'textarea, input:not([type=checkbox], [type=radio])'
+
 interface DialogProps extends Closing {
   readonly title: string
   /** The label of the button that submits. Without one, the dialog can only be closed. */
@@ -46,13 +48,60 @@ interface DialogProps extends Closing {
   readonly children: ComponentChildren
 }
 
+/**
+ * Makes Escape ask before it discards typed text. The key is caught as well as `cancel`, since
+ * Chromium closes a dialog at the second `cancel` in a row, whatever its handler does.
+ */
+function useTypedText() {
+  const hasTyped = useRef(false)
+  const [isAsking, setIsAsking] = useState(false)
+  const onCancel = (event: Event) => {
+    if (!hasTyped.current) return
+    event.preventDefault()
+    setIsAsking(!isAsking)
+  }
+  const handlers = {
+    onCancel,
+    onKeyDown: (event: KeyboardEvent) => event.key === 'Escape' && onCancel(event),
+    onInput: ({ target }: Event) => {
+      hasTyped.current ||= target instanceof Element && target.matches(TYPED_FIELDS)
+      setIsAsking(false)
+    },
+  }
+  return { handlers, isAsking, keep: () => setIsAsking(false) }
+}
+
+/** Takes the focus, and gives it back when the visitor goes on. */
+function DiscardQuestion({ keep, close }: Closing & { readonly keep: () => void }) {
+  const button = useRef<HTMLButtonElement>(null)
+  useLayoutEffect(() => {
+    const before = document.activeElement
+    button.current?.focus()
+    return () => void (before instanceof HTMLElement && before.focus())
+  }, [])
+  return (
+    <footer>
+      <strong class="back" role="alert">
+        Discard what you have typed?
+      </strong>
+      <button type="button" ref={button} onClick={keep}>
+        Keep editing
+      </button>
+      <button type="button" class="danger" onClick={close}>
+        Discard
+      </button>
+    </footer>
+  )
+}
+
 /** A modal dialog. The browser traps the focus, closes it on Escape, and restores the focus. */
 export function Dialog(props: DialogProps) {
-  const { title, action, isDestructive = false, isDisabled = false, submit, back, close } = props
+  const { title, action, isDisabled = false, submit, back, close } = props
   const dialog = useRef<HTMLDialogElement>(null)
   const heading = useId()
   const [isBusy, setIsBusy] = useState(false)
   const [problem, setProblem] = useState<string>()
+  const { handlers, isAsking, keep } = useTypedText()
   const step = `${back !== undefined} ${action !== undefined}`
   useLayoutEffect(() => {
     const shown = dialog.current
@@ -79,7 +128,7 @@ export function Dialog(props: DialogProps) {
     }
   }
   return (
-    <dialog ref={dialog} aria-labelledby={heading} onClose={close}>
+    <dialog ref={dialog} aria-labelledby={heading} onClose={close} {...handlers}>
       <form onSubmit={submitted} aria-busy={isBusy}>
         <h2 id={heading}>{title}</h2>
         <div class="content">{props.children}</div>
@@ -88,29 +137,38 @@ export function Dialog(props: DialogProps) {
             {problem}
           </p>
         )}
-        <footer>
-          {back !== undefined && (
-            <button type="button" class="back" onClick={back}>
-              Back
-            </button>
-          )}
-          <button type="button" class="leave" onClick={close}>
-            {action === undefined ? 'Close' : 'Cancel'}
-          </button>
-          {action !== undefined && (
-            <button
-              type="submit"
-              class={isDestructive ? 'primary danger' : 'primary'}
-              // This avoids `disabled`, with which the button would lose the focus.
-              aria-disabled={isDisabled || isBusy}
-              // This ignores the second click of a double click on the previous step's button.
-              onClick={(event) => event.detail > 1 && event.preventDefault()}
-            >
-              {action}
-            </button>
-          )}
-        </footer>
+        {isAsking && <DiscardQuestion {...{ keep, close }} />}
+        <Buttons {...props} isBusy={isBusy} isHidden={isAsking} />
       </form>
     </dialog>
+  )
+}
+
+/** The buttons stay in the page while they are hidden, so that one can get the focus back. */
+function Buttons(props: DialogProps & Readonly<Record<'isBusy' | 'isHidden', boolean>>) {
+  const { action, isDestructive = false, isDisabled = false, back, close, isBusy } = props
+  return (
+    <footer hidden={props.isHidden}>
+      {back !== undefined && (
+        <button type="button" class="back" onClick={back}>
+          Back
+        </button>
+      )}
+      <button type="button" class="leave" onClick={close}>
+        {action === undefined ? 'Close' : 'Cancel'}
+      </button>
+      {action !== undefined && (
+        <button
+          type="submit"
+          class={isDestructive ? 'primary danger' : 'primary'}
+          // This avoids `disabled`, with which the button would lose the focus.
+          aria-disabled={isDisabled || isBusy}
+          // This ignores the second click of a double click on the previous step's button.
+          onClick={(event) => event.detail > 1 && event.preventDefault()}
+        >
+          {action}
+        </button>
+      )}
+    </footer>
   )
 }

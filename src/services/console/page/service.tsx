@@ -47,6 +47,12 @@ export function ServiceButtons({ service, children }: ServiceProps) {
   )
 }
 
+/** Shows how to start a service, unless it runs beside the console. */
+export function UnlessRunning({ service, children }: ServiceProps) {
+  const session = useContext(Session)
+  return session === undefined || session.services?.includes(service) ? null : children
+}
+
 interface ListProps<Row> extends Omit<TableProps<Row>, 'rows'> {
   readonly path: string
   readonly noun: string

@@ -31,7 +31,7 @@ import { letterHeaders, visitorOf } from './visitor.ts'
 const SPRING: Record<string, Record<string, string>> = JSON.parse(
   readFileSync(new URL('spring-letters.json', import.meta.url), 'utf8'),
 )
-const SLOW = { tags: 'system', timeout: 120_000 }
+const SLOW = { timeout: 120_000 }
 
 let broker: EmbeddedBroker
 let cluster: KafkaClient

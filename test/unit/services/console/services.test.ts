@@ -285,7 +285,7 @@ describe('the services in the console', () => {
 
   it('changes schemas by the rules of the registry', async () => {
     const register = (schema: string) => visitor.post('schemas', { name: 'a/b', schema })
-    expect(await register('"int"')).toEqual({})
+    expect(await register('"int"')).toMatchObject({ isNew: true })
     expect(await register('"string"')).toMatch(/^409 /)
     expect(await visitor.post('schemas/a%2Fb', {})).toMatch(/^422 /)
     await visitor.post('schemas/a%2Fb', { compatibility: 'NONE' })

@@ -28,9 +28,7 @@ afterAll(async () => {
 const ottla = (line: string) =>
   tool([...line.split(' '), '-b', broker.bootstrapServers, '--gateway', `${broker.httpUrl}`])
 
-it('a webhook whose receiver fails has a next attempt, which a user can bring forward', {
-  tags: 'system',
-}, async () => {
+it('a webhook whose receiver fails has a next attempt, which a user can bring forward', async () => {
   const hook = receiver.hook(() => 500)
   await web.post('webhooks', {
     name: 'crm',

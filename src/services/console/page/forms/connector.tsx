@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { Text } from '../inputs.tsx'
 import { change, useView } from '../loading.ts'
@@ -6,13 +6,11 @@ import { notify } from '../notices.tsx'
 import { Trouble } from '../parts.tsx'
 import { pathOf, placeOf } from '../place.ts'
 
-const EXAMPLE = {
-  'connector.class': 'io.confluent.connect.s3.S3SinkConnector',
-  topics: 'orders',
-  'store.url': 'file:///tmp/lake',
-  'format.class': 'io.confluent.connect.s3.format.json.JsonFormat',
-  'flush.size': '1000',
-}
+const EXAMPLE = `connector.class=io.confluent.connect.s3.S3SinkConnector
+topics=orders
+store.url=file:///tmp/lake
+format.class=io.confluent.connect.s3.format.json.JsonFormat
+flush.size=1000`
 
 export function CreateConnector({ close }: Closing) {
   const [name, config] = [useState(''), useState('')]
@@ -30,8 +28,8 @@ export function CreateConnector({ close }: Closing) {
         rows={12}
         state={config}
         isRequired
-        placeholder={JSON.stringify(EXAMPLE, null, 2)}
-        hint="A JSON object with the keys of Kafka Connect"
+        placeholder={EXAMPLE}
+        hint="The keys of Kafka Connect: one key=value on each line, or a JSON object"
       />
     </Dialog>
   )
@@ -39,11 +37,14 @@ export function CreateConnector({ close }: Closing) {
 
 export function EditConnector({ name, close }: Closing & { readonly name: string }) {
   const path = pathOf('connectors', name, 'config')
-  const { data, problem } = useView<object>(path)
+  const [basis, setBasis] = useState<object>()
+  // The config is loaded only once, so that it does not change under the visitor's hands.
+  const { data, problem } = useView<object>(basis === undefined ? path : undefined)
+  useEffect(() => data && setBasis(data), [data])
   const [draft, setDraft] = useState<string>()
-  const config = draft ?? (data === undefined ? '' : JSON.stringify(data, null, 2))
+  const config = draft ?? (basis === undefined ? '' : JSON.stringify(basis, null, 2))
   const submit = async () => {
-    await change(path, { config })
+    await change(path, { config, basis })
     notify(`The config of ${name} is saved.`)
     close()
   }
@@ -51,7 +52,7 @@ export function EditConnector({ name, close }: Closing & { readonly name: string
     <Dialog
       title={`Edit ${name}`}
       action="Save"
-      isDisabled={data === undefined}
+      isDisabled={basis === undefined}
       {...{ submit, close }}
     >
       <Trouble problem={problem} />
@@ -60,7 +61,7 @@ export function EditConnector({ name, close }: Closing & { readonly name: string
         rows={16}
         state={[config, setDraft]}
         isRequired
-        hint="A value that reads [hidden] stays as it is. A change restarts a connector that runs."
+        hint="JSON, or one key=value on each line. A value that reads [hidden] stays as it is. A change restarts a connector that runs."
       />
     </Dialog>
   )

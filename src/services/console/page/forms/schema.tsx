@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks'
+import type { Registered } from '../../../listings.ts'
 import type { SchemaData } from '../../data.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { Choice, pairsIn, Text } from '../inputs.tsx'
 import { jsonParts } from '../json-parts.ts'
-import { change } from '../loading.ts'
+import { change, Problem } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { pathOf, placeOf } from '../place.ts'
 
@@ -38,18 +39,29 @@ export function RegisterSchema({ subject, basis, close }: RegisterProps) {
   )
   const submit = async () => {
     const chosen = subject ?? name[0].trim()
-    await change('schemas', {
+    const { version, latest, isNew } = await change<Registered>('schemas', {
       name: chosen,
       schemaType: type[0],
       schema: schema[0],
       references: pairsIn(references[0], 'references').map(({ name, value }) => {
-        const parts = value.split(':')
-        return { name, version: Number(parts.pop()), subject: parts.join(':') }
+        const parts = value.trim().split(':')
+        const number = parts.pop() ?? ''
+        if (parts.length > 0 && /^\d{1,9}$/.test(number)) {
+          return { name, version: Number(number), subject: parts.join(':') }
+        }
+        throw new Problem(
+          `A reference must be NAME=SUBJECT:VERSION, and “${name}=${value}” is not.`,
+        )
       }),
     })
-    notify(`The schema is registered in ${chosen}.`)
+    const older = version < latest ? ` Version ${latest} stays the latest.` : ''
+    notify(
+      isNew
+        ? `The schema is registered as version ${version} of ${chosen}.`
+        : `This is version ${version} of ${chosen}, so nothing is registered.${older}`,
+    )
     close()
-    location.hash = placeOf('schemas', chosen)
+    location.hash = placeOf('schemas', chosen) + (version < latest ? `?version=${version}` : '')
   }
   return (
     <Dialog
@@ -84,9 +96,10 @@ export function SetCompatibility({
   level,
   close,
 }: Closing & Readonly<Record<'subject' | 'level', string>>) {
+  const [basis] = useState(level)
   const chosen = useState(level)
   const submit = async () => {
-    await change(pathOf('schemas', subject), { compatibility: chosen[0] })
+    await change(pathOf('schemas', subject), { compatibility: chosen[0], basis })
     notify(`The compatibility of ${subject} is ${chosen[0]}.`)
     close()
   }

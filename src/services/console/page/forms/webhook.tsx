@@ -1,32 +1,38 @@
 import { useState } from 'preact/hooks'
 import type { WebhookRow } from '../../../listings.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
-import { Check, Choice, pairsIn, Text, useFields } from '../inputs.tsx'
-import { change } from '../loading.ts'
+import { Check, Choice, pairsIn, type State, Text, useFields } from '../inputs.tsx'
+import { change, Problem } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { pathOf, placeOf } from '../place.ts'
+import { inFormWords } from './webhook-words.ts'
 
 /** Creates a webhook, or edits one. It sends only what was changed, so all else stays as it is. */
 export function WebhookForm({ webhook, close }: Closing & { readonly webhook?: WebhookRow }) {
   const isNew = webhook === undefined
   const { field, changes } = useFields({
     ...{ name: '', topic: '', from: 'end', url: '', secret: '', headers: '' },
+    deadLetterTopic: '',
     filter: webhook?.filter ?? '',
     payload: webhook?.payload ?? 'json',
     order: webhook?.orderedByKey ? 'key' : 'any',
     concurrency: `${webhook?.concurrency ?? ''}`,
     maxAttempts: `${webhook?.maxAttempts ?? ''}`,
   })
+  const [basis] = useState(webhook?.revision)
   const dropsHeaders = useState(false)
   const submit = async () => {
     const { headers, order, concurrency, maxAttempts, ...texts } = changes
     const pairs = pairsIn(headers ?? '', 'headers').map(({ name, value }) => [name, value])
     await change(isNew ? 'webhooks' : pathOf('webhooks', webhook.name), {
       ...texts,
+      basis,
       headers: pairs.length > 0 || dropsHeaders[0] ? Object.fromEntries(pairs) : undefined,
       orderedByKey: order && order === 'key',
       concurrency: concurrency && Number(concurrency),
       maxAttempts: Number(maxAttempts) || maxAttempts,
+    }).catch(({ message }: Problem) => {
+      throw new Problem(inFormWords(message))
     })
     const name = webhook?.name ?? texts.name ?? ''
     notify(`The webhook ${name} is ${isNew ? 'created' : 'changed'}.`)
@@ -83,6 +89,21 @@ export function WebhookForm({ webhook, close }: Closing & { readonly webhook?: W
           />
         )}
       </div>
+      <DeliveryFields {...{ field, isNew }} />
+    </Dialog>
+  )
+}
+
+interface DeliveryProps {
+  readonly field: (
+    name: 'payload' | 'order' | 'concurrency' | 'maxAttempts' | 'deadLetterTopic',
+  ) => State
+  readonly isNew: boolean
+}
+
+function DeliveryFields({ field, isNew }: DeliveryProps) {
+  return (
+    <>
       <div class="pair">
         <Choice
           label="Payload"
@@ -116,6 +137,13 @@ export function WebhookForm({ webhook, close }: Closing & { readonly webhook?: W
           hint="A number, or unlimited"
         />
       </div>
-    </Dialog>
+      {isNew && (
+        <Text
+          label="Topic for dead letters"
+          state={field('deadLetterTopic')}
+          placeholder="dlq.webhooks.NAME"
+        />
+      )}
+    </>
   )
 }

@@ -7,8 +7,8 @@ import { CreateConnector, EditConnector } from '../forms/connector.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Table, WhenLoaded } from '../parts.tsx'
 import { type PageAddress, pathOf, placeOf } from '../place.ts'
-import { ServiceButtons } from '../service.tsx'
-import { count, size, time } from '../words.ts'
+import { ServiceButtons, UnlessRunning } from '../service.tsx'
+import { count, size, zonedTime } from '../words.ts'
 import { WorkNotices } from '../work-notices.tsx'
 
 const TAG_CLASSES: Readonly<Record<State, string>> = {
@@ -62,8 +62,10 @@ function Connectors({ all }: { readonly all: readonly ConnectorData[] }) {
       keyOf={({ status }) => status.name}
       empty={
         <>
-          No connectors. <code>ottla serve --with connect</code> runs them, and{' '}
-          <code>ottla connector create FILE</code> adds one.
+          There are no connectors yet.{' '}
+          <UnlessRunning service="connect">
+            They need a worker, such as <code>ottla serve --with connect</code>.
+          </UnlessRunning>
         </>
       }
       columns={[
@@ -111,7 +113,7 @@ function Details({ connector }: { readonly connector: ConnectorData }) {
       />
       {lastError !== null && stateOf(status) !== 'FAILED' && progress.problem === null && (
         <p class="warning">
-          Last error, at {time(lastError.time).slice(0, 19)}: {lastError.message}
+          Last error, at {zonedTime(lastError.time)}: {lastError.message}
         </p>
       )}
     </>

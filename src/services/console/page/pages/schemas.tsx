@@ -6,7 +6,7 @@ import { useView } from '../loading.ts'
 import { Heading, Table, WhenLoaded } from '../parts.tsx'
 import { type PageAddress, placeOf } from '../place.ts'
 import { Subject, typeName } from '../schema/subject.tsx'
-import { ServiceButtons } from '../service.tsx'
+import { ServiceButtons, UnlessRunning } from '../service.tsx'
 import { count } from '../words.ts'
 
 export function Page({ parts: [subject], query }: PageAddress) {
@@ -18,8 +18,10 @@ function Subjects({ query }: Pick<PageAddress, 'query'>) {
   const isFound = makeTextFilter(query)
   const none = (
     <>
-      The cluster has no schemas yet. <code>ottla serve --with registry</code> runs a registry for
-      them.
+      The cluster has no schemas yet.{' '}
+      <UnlessRunning service="registry">
+        They need a registry, such as <code>ottla serve --with registry</code>.
+      </UnlessRunning>
     </>
   )
   return (

@@ -8,7 +8,7 @@ import { useView } from '../loading.ts'
 import { Facts, Heading, WhenLoaded } from '../parts.tsx'
 import { type PageAddress, pathOf, placeOf } from '../place.ts'
 import { ServiceList, Session, WithService } from '../service.tsx'
-import { count, formatCount, time } from '../words.ts'
+import { count, formatCount, zonedTime } from '../words.ts'
 import { WorkNotices } from '../work-notices.tsx'
 
 const TAG_CLASSES = {
@@ -87,7 +87,7 @@ function Details({ webhook }: { readonly webhook: WebhookRow }) {
       />
       {lastFailure && (
         <p class="warning">
-          Last failure, at {time(lastFailure.time).slice(0, 19)}: {lastFailure.reason}
+          Last failure, at {zonedTime(lastFailure.time)}: {lastFailure.reason}
         </p>
       )}
       <h2>Settings</h2>
@@ -179,5 +179,5 @@ function tagOf(webhook: WebhookRow) {
 }
 
 function nextAttemptOf({ nextAttemptAt }: WebhookRow): string {
-  return nextAttemptAt === null ? '–' : time(nextAttemptAt).slice(0, 19)
+  return nextAttemptAt === null ? '–' : zonedTime(nextAttemptAt)
 }

@@ -1,10 +1,12 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ReadingData } from '../../../sql/data.ts'
+import { isContinuous } from '../../../sql/script/is-continuous.ts'
 import type { SqlData, TopicData } from '../../data.ts'
 import { useView } from '../loading.ts'
 import { ask } from '../place.ts'
 import { count } from '../words.ts'
 import { previewQueryOf } from './preview-query.ts'
+import { CreateQueryButton } from './queries.tsx'
 import { Result } from './result.tsx'
 import { type Outcome, type QueryError, runSql } from './running.ts'
 
@@ -85,25 +87,48 @@ export function Editor({ linked }: { readonly linked: string | null }) {
         onInput={({ currentTarget }) => setSql(currentTarget.value)}
         onKeyDown={pressed}
       />
-      <div class="tools">
-        <button type="button" class="primary" onClick={begin}>
-          Run
-        </button>
-        <button type="button" aria-disabled={!isRunning} onClick={cancel}>
-          Cancel
-        </button>
-        <span class="dim" role="status">
-          {run?.outcome === 'cancelled' && 'Cancelled.'}
-          {isRunning && readingText(run.reading)}
-        </span>
-        <span class="aside">Ctrl-Enter runs. Each topic is a table.</span>
-      </div>
+      <Tools {...{ run, begin, cancel }} />
+      {isContinuous(sql) && <ContinuousOffer sql={sql} />}
       {isRunning && <Progress reading={run.reading} />}
       {run && outcome && 'error' in outcome && <Failure sql={run.sql} error={outcome.error} />}
       {run && outcome && 'result' in outcome && (
         <Result key={run.startMs} {...outcome} sql={run.sql} seconds={run.seconds ?? 0} />
       )}
     </>
+  )
+}
+
+interface ToolsProps {
+  readonly run: Run | undefined
+  readonly begin: () => void
+  readonly cancel: () => void
+}
+
+function Tools({ run, begin, cancel }: ToolsProps) {
+  const isRunning = run !== undefined && run.outcome === undefined
+  return (
+    <div class="tools">
+      <button type="button" class="primary" onClick={begin}>
+        Run
+      </button>
+      <button type="button" aria-disabled={!isRunning} onClick={cancel}>
+        Cancel
+      </button>
+      <span class="dim" role="status">
+        {run?.outcome === 'cancelled' && 'Cancelled.'}
+        {isRunning && readingText(run.reading)}
+      </span>
+      <span class="aside">Ctrl-Enter runs. Each topic is a table.</span>
+    </div>
+  )
+}
+
+function ContinuousOffer({ sql }: { readonly sql: string }) {
+  return (
+    <div class="tools">
+      <CreateQueryButton script={sql} />
+      <span class="dim">This is a script for a continuous query, which Run does not start.</span>
+    </div>
   )
 }
 

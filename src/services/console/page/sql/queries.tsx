@@ -1,11 +1,12 @@
-import type { QueryData } from '../../../sql/data.ts'
+import type { QueryData, QueryOutcome } from '../../../sql/data.ts'
+import { Confirm } from '../confirm.tsx'
 import { Opener } from '../dialog.tsx'
-import { EditQuery } from '../forms/query.tsx'
+import { CreateQuery, EditQuery } from '../forms/query.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Table, WhenLoaded } from '../parts.tsx'
-import { placeOf } from '../place.ts'
+import { pathOf, placeOf } from '../place.ts'
 import { ServiceButtons } from '../service.tsx'
-import { count, size, time } from '../words.ts'
+import { count, size, zonedTime } from '../words.ts'
 import { WorkNotices } from '../work-notices.tsx'
 
 const TAG_CLASSES: Readonly<Record<QueryData['state'], string>> = {
@@ -24,17 +25,13 @@ export function Queries() {
     isNumber: true,
     cell: ({ counts }: QueryData) => count(counts[name]),
   })
-  return (
+  const list = (
     <WhenLoaded loaded={useView<readonly QueryData[]>('queries')}>
       {(queries) => (
         <Table
           rows={queries}
           keyOf={({ name }) => name}
-          empty={
-            <>
-              No continuous queries. <code>ottla query create NAME -f FILE</code> adds one.
-            </>
-          }
+          empty="There are no continuous queries yet. Such a query writes its results to a topic as records arrive."
           columns={[
             {
               head: 'Query',
@@ -52,6 +49,25 @@ export function Queries() {
         />
       )}
     </WhenLoaded>
+  )
+  return (
+    <>
+      <div class="tools">
+        <CreateQueryButton />
+      </div>
+      {list}
+    </>
+  )
+}
+
+/** `script` is what the form is filled with. */
+export function CreateQueryButton(props: { readonly script?: string }) {
+  return (
+    <ServiceButtons service="sql">
+      <Opener label="Create a continuous query" look="primary">
+        {(close) => <CreateQuery close={close} {...props} />}
+      </Opener>
+    </ServiceButtons>
   )
 }
 
@@ -76,9 +92,7 @@ function Details({ query }: { readonly query: QueryData }) {
       <h2>{query.name}</h2>
       <div class="tools">
         <ServiceButtons service="sql">
-          <Opener label="Edit the script">
-            {(close) => <EditQuery query={query} close={close} />}
-          </Opener>
+          <Buttons query={query} />
         </ServiceButtons>
       </div>
       <WorkNotices of={query.notices} />
@@ -106,10 +120,51 @@ function Details({ query }: { readonly query: QueryData }) {
       {lastUnreadable !== null && <p class="warning">Last unreadable: {lastUnreadable}</p>}
       {lastError !== null && state !== 'retrying' && (
         <p class="warning">
-          Last error, at {time(lastError.time).slice(0, 19)}: {lastError.message}
+          Last error, at {zonedTime(lastError.time)}: {lastError.message}
         </p>
       )}
       <pre class="schema">{query.sql}</pre>
+    </>
+  )
+}
+
+function Buttons({ query }: { readonly query: QueryData }) {
+  const { name, state } = query
+  const path = pathOf('queries', name)
+  const stopped = (outcome: QueryOutcome) =>
+    outcome.state === 'stopped'
+      ? `${name} is stopped.`
+      : `${name} is told to stop, but has not yet.`
+  return (
+    <>
+      <Opener label="Edit the script">
+        {(close) => <EditQuery query={query} close={close} />}
+      </Opener>
+      {state !== 'stopped' && state !== 'stopping' && (
+        <Confirm verb="Stop" what={name} request={[`${path}/stop`, {}]} done={stopped}>
+          It keeps its position and its state. New records wait, for as long as their topics keep
+          them.
+        </Confirm>
+      )}
+      {(state === 'stopped' || state === 'retrying' || state === 'finished') && (
+        <Confirm
+          verb="Start"
+          what={name}
+          request={[`${path}/start`, {}]}
+          done={`${name} is starting.`}
+        >
+          It goes on from its position, with its state.
+        </Confirm>
+      )}
+      <Confirm
+        verb="Delete"
+        what={name}
+        request={[path, {}, 'DELETE']}
+        done={`The query ${name} is deleted.`}
+        next={placeOf('sql', 'queries')}
+      >
+        Its script, its position and its state are lost. The topics that it has written stay.
+      </Confirm>
     </>
   )
 }
@@ -120,5 +175,5 @@ function stateOf({ state, problem }: QueryData) {
 }
 
 function watermarkOf({ watermark }: QueryData): string {
-  return watermark === null ? '–' : time(watermark).slice(0, 19)
+  return watermark === null ? '–' : zonedTime(watermark)
 }

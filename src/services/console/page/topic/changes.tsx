@@ -62,7 +62,7 @@ export function CreateTopic({ close }: Closing) {
         label="Settings"
         rows={3}
         state={settings}
-        hint="One on each line, such as cleanup.policy=compact"
+        hint="One on each line, such as cleanup.policy=compact or retention.ms=3d"
       />
     </Dialog>
   )

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import type { SettingData, TopicDetails } from '../../data.ts'
 import { type Closing, Dialog, Opener } from '../dialog.tsx'
 import { Check, Text } from '../inputs.tsx'
-import { change } from '../loading.ts'
+import { change, request } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { Table } from '../parts.tsx'
 import { pathOf } from '../place.ts'
@@ -11,6 +11,8 @@ import { useShownTopic } from './shown-topic.ts'
 
 /** Matches the settings that decide which records a topic keeps. */
 const DELETES_RECORDS = /retention|cleanup\.policy|compaction/
+
+const UNITS = 'Give milliseconds, or a time such as 30s, 12h or 3d.'
 
 export function Settings({ topic }: { readonly topic: TopicDetails }) {
   const ownFirst = topic.settings.toSorted(
@@ -66,14 +68,23 @@ interface ConfigureProps extends Closing {
 
 function Configure({ topic, setting, close }: ConfigureProps) {
   const { name, documentation } = setting
-  const [value, setValue] = useState(setting.value ?? '')
+  const [basis] = useState(setting.value)
+  const [value, setValue] = useState(basis ?? '')
   const [isDefault, setIsDefault] = useState(false)
   const shown = useShownTopic()
-  const [isReviewed, setIsReviewed] = useState(false)
+  const path = pathOf('topics', topic, 'settings')
+  const [plan, setPlan] = useState<{ readonly value: string | null }>()
+  const isReviewed = plan !== undefined
   const submit = async () => {
-    if (!isReviewed) return setIsReviewed(true)
-    const settings = [{ name, value: isDefault ? null : value.trim() }]
-    await change(shown(pathOf('topics', topic, 'settings')), { settings })
+    if (plan === undefined) {
+      const query = new URLSearchParams({
+        setting: name,
+        ...(!isDefault && { value: value.trim() }),
+      })
+      return setPlan(await request(`${path}?${query}`))
+    }
+    const settings = [{ name, value: plan.value, basis }]
+    await change(shown(path), { settings })
     notify(`${name} of ${topic} is changed.`)
     close()
   }
@@ -82,15 +93,15 @@ function Configure({ topic, setting, close }: ConfigureProps) {
       title={`Change ${name}`}
       action={isReviewed ? 'Change' : 'Review'}
       isDestructive={isReviewed && DELETES_RECORDS.test(name)}
-      back={isReviewed ? () => setIsReviewed(false) : undefined}
+      back={isReviewed ? () => setPlan(undefined) : undefined}
       {...{ submit, close }}
     >
       {isReviewed ? (
         <>
           <p>
-            In {topic}, it changes from <strong>{explained(name, setting.value)}</strong> to{' '}
+            In {topic}, it changes from <strong>{explained(name, basis)}</strong> to{' '}
             <strong>
-              {isDefault ? 'the default of the cluster' : explained(name, value.trim())}
+              {plan.value === null ? 'the default of the cluster' : explained(name, plan.value)}
             </strong>
             .
           </p>
@@ -100,7 +111,13 @@ function Configure({ topic, setting, close }: ConfigureProps) {
         </>
       ) : (
         <>
-          {!isDefault && <Text label="Value" hint={documentation} state={[value, setValue]} />}
+          {!isDefault && (
+            <Text
+              label="Value"
+              hint={name.endsWith('.ms') ? `${documentation ?? ''} ${UNITS}` : documentation}
+              state={[value, setValue]}
+            />
+          )}
           {!setting.isDefault && (
             <Check label="Use the default of the cluster" state={[isDefault, setIsDefault]} />
           )}
