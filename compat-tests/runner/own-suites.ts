@@ -83,6 +83,7 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
   'services/connect/transforms': ['tests-connect', 'transforms'],
   'services/console': ['tests-console'],
   'services/console/page': ['tests-console', 'browser'],
+  'services/console/page/forms': ['tests-console', 'browser', 'browser-jobs'],
   'services/console/page/topic': ['tests-console', 'browser', 'browser-records'],
   'services/input': ['tests-tools'],
   'services/jobs': ['tests-services', 'sim-services'],

@@ -879,6 +879,13 @@ const release: readonly Row[] = [
     program: () => typescript('browser/records.ts'),
   },
   {
+    name: 'browser-jobs',
+    what: "the console's forms, queries, webhooks over HTTPS, and redrives",
+    paths: ['src/services/console/', 'src/services/webhooks/', ...own('browser/')],
+    needs: [chromium],
+    program: () => typescript('browser/jobs.ts'),
+  },
+  {
     name: 'browser-readers',
     what: "Confluent's deserializers on the console's copies, and LibreOffice on its export",
     paths: ['src/services/console/', 'src/services/schemas/formats/', ...own('browser/')],
@@ -942,6 +949,13 @@ const release: readonly Row[] = [
     'connect-runtime/in-a-cluster.ts',
     '--outage=60',
   ),
+  {
+    name: 'redrive-on-kafka',
+    what: 'ottla redrive on Apache Kafka, which is killed and goes on',
+    paths: ['src/services/console/redrive', 'src/client/', ...own('operations/redrive')],
+    needs: [ottla, java, kafkaJars],
+    program: () => typescript('operations/redrive-on-kafka.ts'),
+  },
   {
     name: 'connect-on-kafka',
     what: 'workers of ottla connect on Apache Kafka, which hang and are killed',
