@@ -11,7 +11,7 @@ import type { BrokersData, ClusterData, LackingPartition } from './data.ts'
 import { ANSWER_MS, ifKnown, silentBrokers } from './outages.ts'
 import type { ConsoleRequest } from './request.ts'
 import { maySeeSizes } from './sizes.ts'
-import { healthOf, visibleTo } from './topics.ts'
+import { healthOf, kindOf, visibleTo } from './topics.ts'
 
 /** Without a controller, DescribeQuorum holds up its connection, so it has one of its own. */
 const quorumProbes = new WeakMap<KafkaClient, KafkaClient>()
@@ -24,7 +24,7 @@ export async function clusterData(request: ConsoleRequest): Promise<ClusterData 
   const metadata = await client.metadata(undefined)
   const cluster = await clusterState(request, metadata)
   if (query.get('sizes') === 'false') return cluster
-  const lacking = lackingIn(visibleTo(user, metadata.topics), cluster)
+  const lacking = lackingIn(request, visibleTo(user, metadata.topics), cluster)
   if (!maySeeSizes(user)) return { ...cluster, lacking }
   const measuring = cluster.brokers.map(async (broker) => {
     const [own] = (await ifKnown(client, describeLogDirs(client, [broker.id]))) ?? []
@@ -36,15 +36,24 @@ export async function clusterData(request: ConsoleRequest): Promise<ClusterData 
   return { ...cluster, lacking, brokers: await Promise.all(measuring) }
 }
 
-/** Returns the partitions that lack a replica, beginning with those that have no leader. */
-function lackingIn(topics: MetadataResponse['topics'], cluster: ClusterData): LackingPartition[] {
+/** Returns the partitions that lack a replica: those without a leader first, internal ones last. */
+function lackingIn(
+  request: ConsoleRequest,
+  topics: MetadataResponse['topics'],
+  cluster: ClusterData,
+): LackingPartition[] {
   const available = new Set(cluster.brokers.map(({ id }) => id))
   return topics
-    .toSorted((one, other) => ((one.name ?? '') < (other.name ?? '') ? -1 : 1))
+    .map(({ name, isInternal, partitions }) => ({
+      name: name ?? '',
+      rank: Number(kindOf(request, name ?? '', isInternal).isInternal),
+      partitions,
+    }))
+    .sort((one, other) => one.rank - other.rank || (one.name < other.name ? -1 : 1))
     .flatMap(({ name, partitions }) =>
       partitions
         .map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
-          topic: name ?? '',
+          topic: name,
           partition: partitionIndex,
           hasLeader: available.has(leaderId),
           missing: replicaNodes.filter((id) => !isrNodes.includes(id) || !available.has(id)),

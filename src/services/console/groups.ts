@@ -1,3 +1,5 @@
+import { ErrorCode } from '#protocol'
+import { hasCode } from '../../client/broker-error.ts'
 import { committedOffsets } from '../../client/committed-offsets.ts'
 import { describeAnyGroups, type GroupDescription } from '../../client/group-descriptions.ts'
 import {
@@ -142,7 +144,12 @@ export async function progressOf(
   { client, user }: ConsoleRequest,
   groupId: string,
 ): Promise<GroupProgress> {
-  const [group] = await promptly(client, describeAnyGroups(client, [groupId]))
+  const [group] = await promptly(client, describeAnyGroups(client, [groupId])).catch(
+    (error: unknown) => {
+      if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return []
+      throw error
+    },
+  )
   if (group === undefined) throw new HttpError(404, `there is no group ${groupId}`)
   const progress = await promptly(client, wholeProgress(client, group))
   const partitions = progress.partitions.filter(({ topic }) =>

@@ -4,7 +4,7 @@ import type { HttpRequest, HttpResponse } from '../../env/env.ts'
 import { response, withHeaders } from '../../http/responses.ts'
 
 const STYLE =
-  ':root{color-scheme:light dark;font:16px/1.5 system-ui,sans-serif}' +
+  ':root{color-scheme:light dark;background:Canvas;font:16px/1.5 system-ui,sans-serif}' +
   'main{max-width:32em;margin:15vh auto;padding:0 16px;overflow-wrap:anywhere}'
 const STYLE_HASH = createHash('sha256').update(STYLE).digest('base64')
 const POLICY = `default-src 'none'; style-src 'sha256-${STYLE_HASH}'; frame-ancestors 'none'`

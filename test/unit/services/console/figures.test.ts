@@ -79,7 +79,7 @@ describe.each(['.', '..', '~..', '...', 'a/../b', '%2e%2e', '100%', 'a?b#c\\d'])
         partitions: [{ committedOffset: 0 }],
       })
       expect(await web.delete(path)).toEqual({})
-      expect(await web.get(path)).toMatch(/^404 /)
+      expect(await web.get(path)).toBe(`404 there is no group ${name}`)
     })
 
     it('a subject opens, and is deleted', async () => {
