@@ -1,9 +1,8 @@
 import { equal } from 'node:assert/strict'
 import { Kafka, logLevel } from 'kafkajs'
-import { type Page, chromium as playwright } from 'playwright-core'
-import { check, print } from '../runner/check.ts'
+import type { Page } from 'playwright-core'
+import { check } from '../runner/check.ts'
 import { Command } from '../runner/command.ts'
-import { chromium } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { startServer } from '../servers/start-server.ts'
 import { until } from '../servers/until.ts'
@@ -16,7 +15,7 @@ import { checkOutages } from './outages.ts'
 import { checkSearching } from './searching.ts'
 import { startShop } from './shop.ts'
 import { checkSql } from './sql.ts'
-import { press, rowOf, visiting } from './visit.ts'
+import { launch, press, rowOf, visiting } from './visit.ts'
 
 /** The web console as a person uses it, beside a stock client. */
 const server = await startServer()
@@ -45,11 +44,7 @@ const web = new Command(process.execPath, [
   '0',
 ])
 const url = await until('the console listens', () => /http:\S+/.exec(web.printed)?.[0])
-const browser = await playwright.launch({
-  executablePath: chromium(),
-  args: ['--no-sandbox'],
-})
-print({ client: 'web console in Chromium', version: browser.version() })
+const browser = await launch('web console')
 
 const visit = (place: string, look: (page: Page) => Promise<void>) =>
   visiting(browser, `${url}/${place}`, look)

@@ -110,14 +110,7 @@ export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
       const late = LATE.get(name)
       if (late !== undefined) await page.getByText(late).filter({ visible: true }).first().waitFor()
       if (name === 'letters') await rowOf(page, 'from jobs').first().click()
-      for (const [width, colorScheme] of VIEWS) {
-        await page.setViewportSize({ width, height: 800 })
-        await page.emulateMedia({ colorScheme })
-        const scene = `${name}-${width}-${colorScheme}`
-        flaws.push(...(await page.evaluate<string[]>(FLAWS)).map((flaw) => `${scene}: ${flaw}`))
-        if (PICTURES !== undefined)
-          await page.screenshot({ path: join(PICTURES, `${scene}.png`), animations: 'disabled' })
-      }
+      flaws.push(...(await flawsOf(page, name)))
     }
     deepEqual(flaws, [])
     const pages = await page.getByRole('navigation', { name: 'Cluster' }).getByRole('link').all()
@@ -129,6 +122,25 @@ export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
   await check('admin', 'every page fits 390 px, and passes axe-core in light and dark', () =>
     visiting(browser, shop.url, look, shop.as('admin')),
   )
+}
+
+/** Fails unless the page as it is now passes the checks of `checkLooks`. */
+export async function requireGoodLooks(page: Page, name: string): Promise<void> {
+  await page.evaluate(axe.source)
+  deepEqual(await flawsOf(page, name), [])
+}
+
+async function flawsOf(page: Page, name: string): Promise<string[]> {
+  const flaws: string[] = []
+  for (const [width, colorScheme] of VIEWS) {
+    await page.setViewportSize({ width, height: 800 })
+    await page.emulateMedia({ colorScheme })
+    const scene = `${name}-${width}-${colorScheme}`
+    flaws.push(...(await page.evaluate<string[]>(FLAWS)).map((flaw) => `${scene}: ${flaw}`))
+    if (PICTURES !== undefined)
+      await page.screenshot({ path: join(PICTURES, `${scene}.png`), animations: 'disabled' })
+  }
+  return flaws
 }
 
 const VIEWS = [

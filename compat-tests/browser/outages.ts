@@ -7,7 +7,7 @@ import { check } from '../runner/check.ts'
 import { Command } from '../runner/command.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { until } from '../servers/until.ts'
-import { press, rowOf, visiting } from './visit.ts'
+import { openEveryPage, rowOf, visiting } from './visit.ts'
 
 /** The console of `ottla cluster`, while one node after the other is killed. */
 export async function checkOutages(browser: Browser): Promise<void> {
@@ -62,21 +62,4 @@ export async function checkOutages(browser: Browser): Promise<void> {
   cluster.child.kill('SIGTERM')
   await cluster.finish()
   rmSync(folder, { recursive: true })
-}
-
-/** Follows all tabs of the cluster and of the open topic. Each page must finish loading. */
-async function openEveryPage(page: Page, url: string): Promise<void> {
-  await press(page, 'Other services')
-  const links = await page.getByRole('navigation').getByRole('link').all()
-  for (const place of await Promise.all(links.map((link) => link.getAttribute('href')))) {
-    await page.goto(`${url}/#/nowhere`)
-    await page.getByText('There is no page').waitFor()
-    await page.goto(`${url}/${place}`)
-    await page.getByRole('heading', { level: 1 }).waitFor()
-    await page
-      .getByText(/^(Loading|Reading|Checking) …$/)
-      .first()
-      .waitFor({ state: 'detached' })
-    equal(await page.getByText(/NaN|undefined/).count(), 0, `${place}`)
-  }
 }

@@ -65,6 +65,6 @@ export async function checkSql(browser: Browser, shop: Shop): Promise<void> {
   })
 
   await scene('continuous queries of others are not listed', 'sql/queries', 'ann', (page) =>
-    page.getByText('No continuous queries.').waitFor(),
+    page.getByText('There is nothing here that you may see.').waitFor(),
   )
 }

@@ -1,5 +1,7 @@
 import { equal } from 'node:assert/strict'
-import type { Browser, Page } from 'playwright-core'
+import { type Browser, type Page, chromium as playwright } from 'playwright-core'
+import { print } from '../runner/check.ts'
+import { chromium } from '../runner/toolchains.ts'
 
 /** Opens a page, and fails if its script does, or if its own policy blocks something. */
 export async function visiting(
@@ -34,3 +36,32 @@ export async function press(page: Page, name: string): Promise<void> {
 
 export const fieldOf = (page: Page, label: string) =>
   page.getByRole('dialog').getByLabel(label, { exact: true })
+
+/** Follows all tabs of the cluster and of the open topic. Each page must finish loading. */
+export async function openEveryPage(
+  page: Page,
+  url: string,
+  look?: (place: string) => Promise<void>,
+): Promise<void> {
+  await press(page, 'Other services')
+  const links = await page.getByRole('navigation').getByRole('link').all()
+  for (const place of await Promise.all(links.map((link) => link.getAttribute('href')))) {
+    await page.goto(`${url}/#/nowhere`)
+    await page.getByText('There is no page').waitFor()
+    await page.goto(`${url}/${place}`)
+    await page.getByRole('heading', { level: 1 }).waitFor()
+    await page
+      .getByText(/^(Loading|Reading|Checking) …$/)
+      .first()
+      .waitFor({ state: 'detached' })
+    equal(await page.getByText(/NaN|undefined/).count(), 0, `${place}`)
+    await look?.(`${place}`)
+  }
+}
+
+/** Starts Chromium, and names it as the client of a suite. */
+export async function launch(suite: string): Promise<Browser> {
+  const browser = await playwright.launch({ executablePath: chromium(), args: ['--no-sandbox'] })
+  print({ client: `${suite} in Chromium`, version: browser.version() })
+  return browser
+}

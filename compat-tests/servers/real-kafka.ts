@@ -7,14 +7,20 @@ import { startOrCleanUp } from './ottla.ts'
 import { freePort } from './readiness.ts'
 import type { Settings } from './server.ts'
 
-/** Starts Apache Kafka, the reference, as a combined KRaft node. */
+type Listeners = Readonly<Record<'listeners' | 'advertised.listeners', string>>
+
+/** Starts Apache Kafka, the reference, as a combined KRaft node. A function can add listeners. */
 export async function startRealKafka(
-  settings: Settings = {},
+  settings: Settings | ((usual: Listeners) => Settings) = {},
   moreJars?: string,
   version?: string,
 ): Promise<BrokerProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'kafka-compat-'))
   const [port, controllerPort] = [await freePort(), await freePort()]
+  const listeners = {
+    listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
+    'advertised.listeners': `PLAINTEXT://127.0.0.1:${port}`,
+  }
   const server = kafkaProcess({
     port,
     folder,
@@ -27,8 +33,7 @@ export async function startRealKafka(
       'node.id': '1',
       'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
       'controller.listener.names': 'CONTROLLER',
-      listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
-      'advertised.listeners': `PLAINTEXT://127.0.0.1:${port}`,
+      ...listeners,
       'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
       'log.dirs': join(folder, 'data'),
       // After a kill, a broker can register again only when its previous session has expired.
@@ -40,7 +45,7 @@ export async function startRealKafka(
       'share.coordinator.state.topic.num.partitions': '1',
       'share.coordinator.state.topic.replication.factor': '1',
       'share.coordinator.state.topic.min.isr': '1',
-      ...settings,
+      ...(typeof settings === 'function' ? settings(listeners) : settings),
     },
   })
   await startOrCleanUp(server)
