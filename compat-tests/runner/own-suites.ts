@@ -84,6 +84,7 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
   'services/console': ['tests-console'],
   'services/console/page': ['tests-console', 'browser'],
   'services/console/page/forms': ['tests-console', 'browser', 'browser-jobs'],
+  'services/console/page/group': ['tests-console', 'browser', 'browser-figures'],
   'services/console/page/topic': ['tests-console', 'browser', 'browser-records'],
   'services/input': ['tests-tools'],
   'services/jobs': ['tests-services', 'sim-services'],
