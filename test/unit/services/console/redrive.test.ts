@@ -196,7 +196,10 @@ describe('no letter is sent twice', () => {
       'race',
       texts.map((text) => letter('race', text)),
     )
-    const ends = await Promise.all([1, 2, 3].map(() => ottla('redrive race.dead')))
+    const first = ottla('redrive race.dead')
+    // The others count while it sends, so their ranges have letters that it has marked by then.
+    await expect.poll(() => offsetsIn('race'), { interval: 1, timeout: 60_000 }).toBeGreaterThan(0)
+    const ends = await Promise.all([first, ottla('redrive race.dead'), ottla('redrive race.dead')])
     expect(ends.map(({ code }) => code)).toContain(0)
     for (const { code, stderr } of ends) if (code !== 0) expect(stderr).toContain('has taken over')
     expect(await valuesOf('race')).toEqual(texts)
