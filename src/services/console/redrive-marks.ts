@@ -1,10 +1,11 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { IsolationLevel } from '../../client/offsets.ts'
 import { bordersOf } from '../../client/partition-sizes.ts'
-import { topicExists } from '../../client/topic-existence.ts'
-import { partitionKey } from '../../client/topic-partition.ts'
+import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { OWN_TOPICS } from '../../config/own-topics.ts'
+import { findTopic } from '../state/topics.ts'
 import { scan } from './record-scan.ts'
 
 /** A topic with dead letters. The id tells it from earlier topics of its name. */
@@ -40,15 +41,20 @@ export class RedriveMarks {
    */
   static async read(client: KafkaClient, topic: LetterTopic, isExact: boolean) {
     const marks = new RedriveMarks(topic)
-    if (!isExact && !(await topicExists(client, MARKS_TOPIC))) return marks
-    const written = isExact ? (await bordersAt(client, 'read_uncommitted')).end : 0
-    const range = await client.withRetries(async () => {
-      const stable = await bordersAt(client, 'read_committed')
-      if (stable.end >= written) return stable
+    const found = await client.withRetries(() => findTopic(client, MARKS_TOPIC))
+    if (found === undefined && !isExact) return marks
+    // A copy of the topic may have spread its keys. Partition 0 has the later values, so it is last.
+    const places = (found?.leaders ?? [0])
+      .map((_, partition) => ({ topic: MARKS_TOPIC, partition }))
+      .reverse()
+    const written = isExact ? await rangesOf(client, places, 'read_uncommitted') : []
+    const ranges = await client.withRetries(async () => {
+      const stable = await rangesOf(client, places, 'read_committed')
+      if (stable.every(({ end }, at) => end >= (written[at]?.end ?? 0))) return stable
       const reason = `a transaction in ${MARKS_TOPIC} is still open; try again in a minute`
       throw new BrokerError(ErrorCode.UNSTABLE_OFFSET_COMMIT, reason)
     })
-    for await (const { records } of scan(client, MARKS_TOPIC, [range])) {
+    for await (const { records } of scan(client, MARKS_TOPIC, ranges)) {
       for (const { key, value } of records) {
         const text = key?.toString() ?? ''
         if (text.startsWith(`${topic.name}/`)) marks.#take(text, value)
@@ -111,16 +117,17 @@ export class RedriveMarks {
   }
 }
 
-async function bordersAt(client: KafkaClient, isolation: 'read_committed' | 'read_uncommitted') {
-  const borders = (await bordersOf(client, [MARKS_PARTITION], isolation)).get(
-    partitionKey(MARKS_PARTITION),
-  )
-  if (borders === undefined) {
-    throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${MARKS_TOPIC} has no leader`)
-  }
-  return {
-    partition: MARKS_PARTITION.partition,
-    start: borders.startOffset,
-    end: borders.endOffset,
-  }
+async function rangesOf(
+  client: KafkaClient,
+  places: readonly TopicPartition[],
+  isolation: IsolationLevel,
+) {
+  const all = await bordersOf(client, places, isolation)
+  return places.map((place) => {
+    const borders = all.get(partitionKey(place))
+    if (borders === undefined) {
+      throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${MARKS_TOPIC} has no leader`)
+    }
+    return { partition: place.partition, start: borders.startOffset, end: borders.endOffset }
+  })
 }

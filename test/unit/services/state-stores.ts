@@ -14,6 +14,8 @@ import { Store as PubSubStore } from '../../../src/gateways/pubsub/store.ts'
 import { NO_RECORD } from '../../../src/records/expected-offset.ts'
 import { readEntriesIfAny } from '../../../src/services/connect/runtime/read-entries.ts'
 import { Writer as ConnectWriter } from '../../../src/services/connect/runtime/writer.ts'
+import { RedriveMarks } from '../../../src/services/console/redrive-marks.ts'
+import { inTransaction } from '../../../src/services/console/redrive-transaction.ts'
 import { JobStore } from '../../../src/services/jobs/store.ts'
 import { SchemaCache } from '../../../src/services/schemas/schema-cache.ts'
 import { schemaRecord } from '../../../src/services/schemas/schema-records.ts'
@@ -150,6 +152,24 @@ const OF_SERVICES: Record<keyof typeof OWN_TOPICS, Open | null> = {
   eventHubs: indexed(OWN_TOPICS.eventHubs.name),
   // `Markers` reads one key at a time.
   init: indexed(OWN_TOPICS.init.name),
+  redrives: ofRedrives,
+}
+
+/** Each name is a letter, so far from the others that its mark has a record of its own. */
+function ofRedrives(client: KafkaClient): Store {
+  const topic = { name: 'letters', topicId: 'id' }
+  const placeOf = (name: string) => ({ partition: 0, offset: Number(name) * 1_000_000 })
+  return {
+    add: (name) =>
+      inTransaction(client, topic.name, async (send) => {
+        const marks = await RedriveMarks.read(client, topic, true)
+        if (!marks.has(placeOf(name))) await send(marks.recordsFor([placeOf(name)], () => 0))
+      }),
+    async names() {
+      const marks = await RedriveMarks.read(client, topic, true)
+      return [...'123456789'].filter((name) => marks.has(placeOf(name)))
+    },
+  }
 }
 
 function indexed(topicName: string): Open {
