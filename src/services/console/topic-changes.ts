@@ -18,6 +18,7 @@ import { ifAllowed } from '../refusals.ts'
 import { requireBasis } from '../stale-edits.ts'
 import type { OffsetChange } from './data.ts'
 import { destinationIn } from './offset-reset.ts'
+import { promptly } from './outages.ts'
 import {
   type ActionRequest,
   authorize,
@@ -87,7 +88,8 @@ export async function planSetting(request: ConsoleRequest): Promise<{ value: str
   const { client, user, name, query } = request
   authorize(user, 'ALTER_CONFIGS', 'TOPIC', name)
   const change = changeOf(query.get('setting') ?? '', query.get('value') ?? undefined)
-  await alterConfigs(client, { type: ResourceType.topic, name }, [change], { validateOnly: true })
+  const resource = { type: ResourceType.topic, name }
+  await promptly(client, alterConfigs(client, resource, [change], { validateOnly: true }))
   return { value: change.operation === 'delete' ? null : change.value }
 }
 

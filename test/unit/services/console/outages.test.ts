@@ -48,7 +48,7 @@ beforeAll(async () => {
   await cluster.produce('typed', [{ value: Buffer.from('000000000902', 'hex') }])
   const client = await clusterClient(cluster.bootstrapServers, { timeoutMs: 30_000 })
   await commitOffsets(client, { groupId: 'x' }, positions).finally(() => client.close())
-  expect(await web.post('schemas', { name: 'x', schema: '"int"' })).toEqual({})
+  expect(await web.post('schemas', { name: 'x', schema: '"int"' })).toMatchObject({ isNew: true })
   for (const topic of ['_schemas', '__consumer_offsets']) await cluster.moveLeader(topic, 0, 1)
 }, 120_000)
 
@@ -122,7 +122,7 @@ it('shows what is left without a quorum, when the metadata still names a dead no
   const ofNode1 = ['groups/x', 'schemas', 'schemas/x']
   // A version that was read a moment ago is still cached.
   const failing = (await failingViews()).filter((path) => !path.startsWith('schemas/x/1'))
-  expect(failing.sort()).toEqual([...NEED_ALL, ...ofNode1].sort())
+  expect(failing.sort()).toEqual([...NEED_ALL, ...ofNode1, 'topics/x/settings'].sort())
   await expectMarked([0], [1, 2])
   const groups = await web.open('groups')
   expect(decodeURIComponent(`${groups.headers.get(GAPS_HEADER)}`)).toMatch(/missing: .*broker 1 /)

@@ -22,7 +22,9 @@ beforeAll(async () => {
   web = visitorOf(`${broker.consoleUrl}`)
   const person = { type: 'record', name: 'Person', fields: [{ name: 'name', type: 'string' }] }
   for (const [name, schema] of Object.entries({ person, text: 'string', flag: 'boolean' })) {
-    expect(await web.post('schemas', { name, schema: JSON.stringify(schema) })).toEqual({})
+    expect(await web.post('schemas', { name, schema: JSON.stringify(schema) })).toMatchObject({
+      isNew: true,
+    })
   }
 })
 
