@@ -1,5 +1,10 @@
 import { HttpError } from '../../http/http-error.ts'
-import { compareDecimals, parseDecimal } from '../schemas/formats/decimal.ts'
+import {
+  compareDecimals,
+  type Decimal,
+  decimalText,
+  parseDecimal,
+} from '../schemas/formats/decimal.ts'
 import { composed, trimmed } from './text-match.ts'
 
 // Compares the text of a field with the value of a filter, as somebody has typed or pasted it.
@@ -17,14 +22,25 @@ const BOOLEAN = /^(true|false)$/i
 export function equalityTo(field: string, value: string): (text: string) => boolean {
   const { wanted, digits, number, isAmbiguous } = readingOf(value)
   const word = BOOLEAN.test(wanted) ? wanted.toLowerCase() : wanted
-  const isNumber = number !== undefined && !LEADING_ZERO.test(digits)
+  const orderOf =
+    number === undefined || LEADING_ZERO.test(digits) ? undefined : orderToNumber(number)
   return (text) => {
     if (text === value || text === word || composed(text) === wanted) return true
-    if (!(isNumber || isAmbiguous) || !NUMBER.test(text)) return false
-    if (number === undefined) throw noNumber(field, value, ', or use "contains" for a text')
-    const own = parseDecimal(text)
-    return own !== undefined && compareDecimals(own, number) === 0
+    if (isAmbiguous && NUMBER.test(text)) {
+      throw noNumber(field, value, ', or use "contains" for a text')
+    }
+    return orderOf?.(text) === 0 && NUMBER.test(text)
   }
+}
+
+/**
+ * Returns a text that JSON without escapes must contain if a member of it equals the value. Numbers,
+ * booleans, objects and letters with accents have several spellings, and so no such text.
+ */
+export function clueTo(value: string): string | undefined {
+  const { wanted, number, isAmbiguous } = readingOf(value)
+  const isPlain = /^[\w .:@/-]+$/.test(wanted) && !BOOLEAN.test(wanted)
+  return isPlain && number === undefined && !isAmbiguous ? wanted : undefined
 }
 
 /**
@@ -34,18 +50,24 @@ export function equalityTo(field: string, value: string): (text: string) => bool
 export function orderTo(field: string, value: string): (text: string) => number {
   const { wanted, digits, number, isAmbiguous } = readingOf(value)
   if (isAmbiguous) throw noNumber(field, value)
-  if (number !== undefined) {
-    return (text) => {
-      const own = parseDecimal(text)
-      return own === undefined ? Number.NaN : compareDecimals(own, number)
-    }
-  }
+  if (number !== undefined) return orderToNumber(number)
   const hasDigits = /\d/.test(digits)
   return (text) => {
     if (hasDigits && NUMBER.test(text)) throw noNumber(field, value)
     const own = composed(text)
     if (text === value || own === wanted) return 0
     return own < wanted ? -1 : 1
+  }
+}
+
+function orderToNumber(number: Decimal): (text: string) => number {
+  const rounded = Number(decimalText(number))
+  return (text) => {
+    // Rounding keeps the order, so only numbers that round alike need the slow, exact comparison.
+    const difference = NUMBER.test(text) ? Number(text) - rounded : 0
+    if (difference < 0 || difference > 0) return difference
+    const own = parseDecimal(text)
+    return own === undefined ? Number.NaN : compareDecimals(own, number)
   }
 }
 

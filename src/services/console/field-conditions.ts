@@ -1,15 +1,8 @@
-import {
-  type ExactJson,
-  exactText,
-  isExactObject,
-  isList,
-  member,
-} from '../../base/json/exact-json.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { Field } from './decoders.ts'
 import type { DecodedRecord } from './decoding.ts'
-import { equalityTo, orderTo } from './field-comparison.ts'
-import { jsonIn } from './json-text.ts'
+import { clueTo, equalityTo, orderTo } from './field-comparison.ts'
+import { type JsonPath, jsonPathOf, textsAt } from './json-path.ts'
 import { type Match, matchFor, trimmed } from './text-match.ts'
 
 export type Condition = (fields: RecordFields) => boolean
@@ -80,13 +73,14 @@ export function conditionOf(field: string, operator: string, value: string): Con
     'value',
     field,
   ]
-  return (fields) => test(fields.at(part === 'key' ? 'key' : 'value', path))
+  const inJson = jsonPathOf(path)
+  const clue = operator === 'eq' || operator === 'ne' ? clueTo(value) : undefined
+  return (fields) => test(fields.at(part === 'key' ? 'key' : 'value', inJson, clue))
 }
 
-/** The texts in a record. Its JSON is parsed once, when a condition needs it. */
+/** The texts in a record. */
 export class RecordFields {
   readonly #record: DecodedRecord
-  readonly #json: { [Name in Part]?: readonly ExactJson[] } = {}
 
   constructor(record: DecodedRecord) {
     this.#record = record
@@ -108,22 +102,25 @@ export class RecordFields {
     return { texts: fields.flatMap(wholeTexts), spellings: () => fields.flatMap(headerSpellings) }
   }
 
-  /** Returns what is at a path in the key or the value. Null counts as missing. */
-  at(part: Part, path: string): Found {
+  /**
+   * Returns what is at a path in the key or the value. Null counts as missing. JSON that cannot have
+   * the text `clue` is not read, which saves most of the time of a filter for an id.
+   */
+  at(part: Part, path: JsonPath | undefined, clue = ''): Found {
     const field = this.#record[part]
     if (field === null) return { texts: [], spellings: () => [] }
-    if (path === '') return { texts: wholeTexts(field), spellings: () => spellingsOf(field) }
+    if (path === undefined) return { texts: wholeTexts(field), spellings: () => spellingsOf(field) }
+    const inJson = (json: string) =>
+      json.includes(clue) || json.includes('\\') ? textsAt(json, path) : []
     // JSON with one byte that is no UTF-8 is shown with dots, and still has members.
-    this.#json[part] ??= (field.form === 'dots' ? spellingsOf(field) : [field.text]).map(jsonIn)
-    const texts = this.#json[part].flatMap((json) => textsAt(json, path))
+    const texts = field.form === 'dots' ? spellingsOf(field).flatMap(inJson) : inJson(field.text)
     return { texts, spellings: () => texts.flatMap(escapedForms) }
   }
 }
 
 /** Returns a field's text. A string with a schema loses its quotes, and a list gives its items. */
 function wholeTexts({ text, form }: Field): readonly string[] {
-  const isJson = form === 'schema' && text !== 'true' && text !== 'false'
-  return isJson ? textsAt(jsonIn(text), '') : [text]
+  return form === 'schema' ? textsAt(text, undefined) : [text]
 }
 
 /** Returns the text that the page shows, and the text in the bytes if that is another. */
@@ -140,21 +137,4 @@ function headerSpellings(field: Field): readonly string[] {
 function escapedForms(text: string): readonly string[] {
   const escaped = JSON.stringify(text).slice(1, -1)
   return [escaped, escaped.replaceAll('/', '\\/')]
-}
-
-/** Returns the texts at a path. Names may have dots. Without an index, all list items count. */
-function textsAt(json: ExactJson | undefined, path: string): readonly string[] {
-  if (json === undefined || json === null) return []
-  // A scalar has no fields. This is checked first, since a list may have many scalars.
-  if (path !== '' && !isList(json) && !isExactObject(json)) return []
-  const dot = path.indexOf('.')
-  const [first, rest] = dot < 0 ? [path, ''] : [path.slice(0, dot), path.slice(dot + 1)]
-  if (isList(json)) {
-    if (/^\d+$/.test(first)) return textsAt(json[Number(first)], rest)
-    return json.flatMap((each) => textsAt(each, path))
-  }
-  if (path === '') return [typeof json === 'string' ? json : exactText(json)]
-  if (!isExactObject(json)) return []
-  const whole = member(json, path)
-  return whole === undefined ? textsAt(member(json, first), rest) : textsAt(whole, '')
 }

@@ -110,7 +110,7 @@ it('finds a text that was typed with blanks at its ends, or with accents in the 
   const names = ['Rene\u0301e', 'Ren\u00e9e', 'Renee', 'a b']
   await broker.produce('names', [
     ...names.map((name, at) => ({ value: { id: `A-${at}`, name } })),
-    { value: String.raw`{"name":"Rene\u0301e"}`, headers: { trace: 'x' } },
+    { value: String.raw`{"id":"B\/4","name":"Rene\u0301e"}`, headers: { trace: 'x' } },
   ])
   for (const value of ['Ren\u00e9e', 'Rene\u0301e ']) {
     expect(await found('names', { search: value.toUpperCase() })).toEqual([0, 1, 4])
@@ -123,6 +123,8 @@ it('finds a text that was typed with blanks at its ends, or with accents in the 
     expect(await found('names', { search: value })).toEqual([2])
     expect(await found('names', { field: 'id', value })).toEqual([2])
   }
+  expect(await found('names', { field: 'id', value: 'B/4' })).toEqual([4])
+  expect(await found('names', { field: 'id', is: 'ne', value: 'A-2' })).toEqual([0, 1, 3, 4])
   expect(await found('names', { search: 'trace ' })).toEqual([4])
   expect(await found('names', { field: 'name', is: 'has', value: ' ' })).toEqual([3])
 })
