@@ -264,6 +264,8 @@ await scene(
       page.url().endsWith(`${Date.UTC(2026, 2, 14, 23, 0, 1)}`),
     )
     equal(await entries(), before + 1)
+    await page.setViewportSize({ width: 360, height: 700 })
+    equal(await page.evaluate('document.documentElement.scrollWidth'), 360)
   },
 )
 

@@ -58,8 +58,8 @@ export function Keys({ topic, query }: KeysProps) {
             label="As of"
             state={[/^\d+$/.test(asOf) ? localTime(Number(asOf)) : '', setAsOf]}
           />
-          <span class="dim">{zone}</span>
         </span>
+        <span class="dim">{zone}</span>
       </div>
       {query.has('key') ? (
         <History topic={topic} query={query} />

@@ -117,14 +117,14 @@ function Start({
         />
       )}
       {kind === 'time' && (
-        <span class="check">
+        <>
           <Committed
             kind="datetime-local"
             label="Time"
             state={[known && localTime(Number(known)), (text) => startAt(new Date(text).getTime())]}
           />
           <span class="dim">{zone}</span>
-        </span>
+        </>
       )}
     </>
   )
