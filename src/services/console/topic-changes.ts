@@ -89,7 +89,13 @@ export async function planSetting(request: ConsoleRequest): Promise<{ value: str
   authorize(user, 'ALTER_CONFIGS', 'TOPIC', name)
   const change = changeOf(query.get('setting') ?? '', query.get('value') ?? undefined)
   const resource = { type: ResourceType.topic, name }
-  await promptly(client, alterConfigs(client, resource, [change], { validateOnly: true }))
+  // Without a quorum this request hangs, and would hold up all views that share its connection.
+  const own = client.fork()
+  try {
+    await promptly(client, alterConfigs(own, resource, [change], { validateOnly: true }))
+  } finally {
+    own.close()
+  }
   return { value: change.operation === 'delete' ? null : change.value }
 }
 
