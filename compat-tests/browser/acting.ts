@@ -172,7 +172,7 @@ export async function checkActing(browser: Browser, shop: Shop): Promise<void> {
       equal(await rowOf(page, 'customer-').count(), ORDERS / 50)
       const lines = await exported(page, 'jsonl')
       await admin.createTopics({ topics: [{ topic: 'copy', numPartitions: 3 }] })
-      await ottla(['produce', 'copy', '-J'], lines)
+      await ottla(['produce', 'copy', '-J', '--keep-partitions'], lines)
       await page.goBack()
       await page.getByLabel('live').waitFor()
       await page.goto(`${shop.url}/#/topics/copy`)

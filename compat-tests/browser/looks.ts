@@ -82,7 +82,7 @@ const SCENES: readonly (readonly [string, string, string, ...string[]])[] = [
 /** What some scenes show only after a further request. */
 const LATE: ReadonlyMap<string, string | RegExp> = new Map<string, string | RegExp>([
   ['overview', /^at \d/],
-  ['export', 'Up to 600 records'],
+  ['export', '600 records, the oldest first'],
   ['trim', 'cannot be undone'],
   ['produce', 'for version 2'],
   ['copy', 'keeps its bytes'],
