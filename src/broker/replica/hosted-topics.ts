@@ -11,6 +11,7 @@ import type { LogManager } from '../log/log-manager.ts'
 import { folderName } from '../log/segments/file-names.ts'
 import type { BrokerImage, ImageDelta, MetadataView, TopicImage } from '../metadata/image.ts'
 import { noteLeadership } from '../tiered/last-leader.ts'
+import { FencedLeaders } from './fenced-leaders.ts'
 import { FetchWakeups } from './fetch/fetch-wakeups.ts'
 import { FolderQueue } from './folder-queue.ts'
 import { FollowerFetchers } from './follower/follower-fetchers.ts'
@@ -100,6 +101,7 @@ export class HostedTopics {
   readonly #options: ReplicaManagerOptions
   readonly #remoteLogOf: (partition: Partition) => Partition['remoteLog']
   readonly #wakeups: FetchWakeups
+  readonly #fencedLeaders: FencedLeaders
   readonly #folders: FolderQueue
   readonly #replication: Replication
   readonly roleChanges: RoleChanges
@@ -133,7 +135,8 @@ export class HostedTopics {
     this.truncated = new TruncatedRecords(disk, online)
     this.unreported = new UnreportedCommits(disk, logger, online)
     this.comparisons = new ComparisonWaits(clock)
-    const isServed = (partition: Partition) => this.fetchers.isServed(partition)
+    const servedAtMs = (partition: Partition) => this.fetchers.servedAtMs(partition)
+    const isServed = (partition: Partition) => servedAtMs(partition) !== undefined
     const registered = (id: number) => this.#registered(id)
     this.handovers = new Handovers({ clock, brokerId, registered, isServed })
     this.#wakeups = new FetchWakeups(clock)
@@ -144,6 +147,8 @@ export class HostedTopics {
         config.get('replica.fetch.wait.max.ms'),
         (lease?.sessionMs ?? Number.POSITIVE_INFINITY) / FETCHES_PER_SESSION,
       )
+    const longestFetchPauseMs = () => FETCH_PAUSES * fetchWaitMs()
+    this.#fencedLeaders = new FencedLeaders({ clock, registered, servedAtMs, longestFetchPauseMs })
     const events = new PartitionEvents(clock, logger)
     this.roleChanges = new RoleChanges(events, brokerId)
     this.#replication = {
@@ -165,7 +170,8 @@ export class HostedTopics {
       isInTouch: options.isInTouch,
       hasYielded: options.hasYielded,
       whenLeaseRenewed: () => lease?.whenRenewed(),
-      longestFetchPauseMs: () => FETCH_PAUSES * fetchWaitMs(),
+      longestFetchPauseMs,
+      formerLeaderMs: (partition) => this.#fencedLeaders.msLeft(partition),
       wokeAtMs: () => lease?.wokeAtMs ?? Number.NEGATIVE_INFINITY,
       othersDueMs: () => this.#othersDueMs ?? Number.POSITIVE_INFINITY,
       comparisonTimeoutMs: () => recoveryTimeoutMs(config),
@@ -333,6 +339,7 @@ export class HostedTopics {
     noteLeadership(partition)
     if (!leads) partition.leaderState.follows(image)
     const hasSameRole = partition.leaderId === leaderId && partition.leaderEpoch === leaderEpoch
+    if (!hasSameRole) this.#fencedLeaders.leave(partition)
     if (partition.changing !== undefined && !hasSameRole) {
       partition.resign(leaderEpoch)
       this.fetchers.unfollow(partition)

@@ -51,6 +51,8 @@ export interface Replication {
    * result yet.
    */
   readonly hasYielded: () => boolean
+  /** How long a fenced leader of the partition may still serve clients; see `FencedLeaders`. */
+  readonly formerLeaderMs?: (partition: object) => number
   /** While requests should wait for the lease, returns a promise after which to ask again. */
   readonly whenLeaseRenewed: () => Promise<void> | undefined
   /** A working follower fetches at least once in this time. */

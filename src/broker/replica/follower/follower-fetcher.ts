@@ -55,6 +55,8 @@ export class FollowerFetcher {
   #failures = 0
   /** Since when a fetch has been waiting without a byte from the leader. */
   #askedAtMs: number | undefined
+  /** When the leader last answered a fetch. */
+  answeredAtMs = Number.NEGATIVE_INFINITY
   #isFetching = false
   #interrupted = false
   #waitsBriefly = false
@@ -250,6 +252,7 @@ export class FollowerFetcher {
     }
     this.#isFetching = false
     this.#askedAtMs = undefined
+    this.answeredAtMs = clock.monotonicMs()
     if (this.#stopped) return
     if (response.errorCode === ErrorCode.NONE) {
       this.#succeeded()

@@ -70,8 +70,10 @@ export class FollowerFetchers {
     )
   }
 
-  isServed(partition: Partition): boolean {
-    return this.#fetchers.get(this.#fetcherOf.get(partition) ?? '')?.isServed(partition) ?? false
+  /** Returns the time of the leader's last answer, if it still serves the partition. */
+  servedAtMs(partition: Partition): number | undefined {
+    const fetcher = this.#fetchers.get(this.#fetcherOf.get(partition) ?? '')
+    return fetcher?.isServed(partition) ? fetcher.answeredAtMs : undefined
   }
 
   /** Fetches the partition from its current leader from now on. */

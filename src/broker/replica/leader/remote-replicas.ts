@@ -1,4 +1,5 @@
 import { ErrorCode, errorName, KafkaError } from '#protocol'
+import type { Timer } from '../../../env/env.ts'
 import type { Log } from '../../log/log.ts'
 import type { PartitionImage } from '../../metadata/image.ts'
 import {
@@ -72,6 +73,7 @@ export class RemoteReplicas {
   #reported: PartitionImage | undefined
   /** The write of `UnreportedCommits` for which the high watermark waits. */
   #storing: Promise<void> | undefined
+  #commitTimer: Timer | undefined
   #partitionEpoch: number
   /** True after an unclean election: this leader may lack committed records. */
   #isRecovering: boolean
@@ -232,7 +234,7 @@ export class RemoteReplicas {
    * it leaves `lastKnownElr` behind, the disks of this broker or the controller must know first.
    */
   mayCommit(offset: number): boolean {
-    if (this.#elr.length > 0) return false
+    if (this.#elr.length > 0 || this.#awaitsFormerLeader()) return false
     const { topicId, index, leaderEpochStartOffset } = this.#partition
     if (this.#image.lastKnownElr.length === 0 || offset <= leaderEpochStartOffset) return true
     const { unreported } = this.#replication
@@ -244,6 +246,16 @@ export class RemoteReplicas {
     }
     this.reportCommits()
     return storing === undefined
+  }
+
+  #awaitsFormerLeader(): boolean {
+    const leftMs = this.#replication.formerLeaderMs?.(this.#partition) ?? 0
+    if (leftMs === 0) return false
+    this.#commitTimer ??= this.#replication.clock.after(Math.ceil(leftMs), () => {
+      this.#commitTimer = undefined
+      this.#partition.inSyncChanged()
+    })
+    return true
   }
 
   /** Counts another change as a commit, since a replica of `lastKnownElr` would undo it as leader. */
