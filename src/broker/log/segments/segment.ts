@@ -396,8 +396,9 @@ async function flushTable(
   try {
     const { flushedBytes } = table
     const entries = table.unflushed()
-    // Entries of batches that were truncated are cut from the file.
-    if (file.sizeBytes() > flushedBytes) file.truncate(flushedBytes)
+    // Entries of batches that were truncated are cut from the file, unless new ones cover them all:
+    // freeing a block and allocating it again takes far longer than the write.
+    if (file.sizeBytes() > flushedBytes + entries.length) file.truncate(flushedBytes)
     if (entries.length > 0) await writeWhole(file, entries, flushedBytes)
     table.markFlushed()
     if (durably) await file.sync()
