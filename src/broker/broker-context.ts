@@ -1,6 +1,7 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { hasRole } from '../config/node-roles.ts'
 import { configuredAuthorizer } from '../security/acls/configured-authorizer.ts'
+import { JustFenced } from './api/just-fenced.ts'
 import { LikeRefusals } from './api/like-refusals.ts'
 import type { BrokerContext } from './api/request-context.ts'
 import { TopicClients } from './api/topic-clients.ts'
@@ -73,6 +74,7 @@ export function makeBrokerContext(
       new Mirrors(options.startMirroring, { env, config, clock: connectionClock, logs, ...node }),
     fetchSessions: new FetchSessions(config, connectionClock, random),
     topicClients,
+    justFenced: new JustFenced(connectionClock, metadata),
     likeRefusals: config.release && new LikeRefusals(config.release.name),
     settingsWatch: node.settingsWatch,
     reachability: node.reachability,

@@ -156,7 +156,7 @@ export class SimInternet implements Ways {
     accept: (socket: Socket) => void,
   ): Promise<Listener> {
     const port = wantedPort === 0 ? this.#ports++ : wantedPort
-    const address = `${host}:${port}`
+    const address = placeOf(host, port)
     if (this.#endpoints.has(address)) throw new NetworkError('EADDRINUSE', `${address} is in use`)
     const endpoint: Endpoint = { accept, owner, open: true }
     this.#endpoints.set(address, endpoint)
@@ -174,7 +174,7 @@ export class SimInternet implements Ways {
 
   #connect(owner: string, host: string, port: number): Promise<Socket> {
     return new Promise((resolve, reject) => {
-      const place = `${host}:${port}`
+      const place = placeOf(host, port)
       if (this.#blockedPorts.has(`${owner}:${port}`)) {
         const timedOut = () => reject(new NetworkError('ETIMEDOUT', `${place} is silent`))
         this.#world.schedule(1_000, `${owner} gives up connecting`, timedOut)
@@ -451,3 +451,9 @@ const ANYBODY = 'anybody'
 /** A second process on a machine is named `MACHINE (PROCESS)`, and is blocked together with it. */
 const machineOf = (owner: string) => owner.split(' (')[0]
 const wayOf = (from: string, to: string) => `${machineOf(from)} to ${machineOf(to)}`
+
+const NAMES_OF_LOOPBACK = ['', '0.0.0.0', '::', 'localhost']
+
+function placeOf(host: string, port: number): string {
+  return `${NAMES_OF_LOOPBACK.includes(host) ? '127.0.0.1' : host}:${port}`
+}

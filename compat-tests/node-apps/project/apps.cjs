@@ -36,7 +36,7 @@ function onPlatformatic(settings) {
     return {
       group: 'billing',
       order: sendTo('orders'),
-      coordinatorId: () => consumer.coordinatorId,
+      outlivesCoordinator: true,
       stop: () => consumer.close(true).then(() => producer.close()),
     }
   }

@@ -74,13 +74,11 @@ exports.ON_OWN_BROKER = { ...exports.ON_ANY_BROKER, ...(exports.survivesReset &&
 exports.withKilledLeader = async ({ broker: cluster, app, expect }) => {
   await cluster.produce('orders', ['tea'])
   await cluster.caughtUp(app.group, PATIENT)
-  let leader = await cluster.leaderOf('orders', 0)
-  // Platformatic's client cannot commit until a killed coordinator returns: see docs/compatibility.md.
-  if (leader.id === app.coordinatorId?.()) leader = await cluster.moveLeader('orders', 0)
+  const leader = await cluster.leaderOf('orders', 0)
   await leader.kill()
   await cluster.produce('orders', ['rum'])
   await expect(cluster).toReceiveRecord('invoices', { value: 'rum' }, { timeoutMs: 45_000 })
-  if (app.coordinatorId) await cluster.caughtUp(app.group, PATIENT)
+  if (app.outlivesCoordinator) await cluster.caughtUp(app.group, PATIENT)
 }
 
 /** Runs `work` while msw refuses all HTTP requests of this thread. */

@@ -34,6 +34,7 @@ import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
 import type { Coordinators } from '../txn/add-partitions.ts'
 import type { MarkerDestination } from '../txn/markers.ts'
 import type { TransactionCoordinator } from '../txn/transaction-coordinator.ts'
+import type { JustFenced } from './just-fenced.ts'
 import type { LikeRefusals } from './like-refusals.ts'
 import type { Cause } from './refusal-causes.ts'
 import type { TopicClients } from './topic-clients.ts'
@@ -76,6 +77,7 @@ export interface BrokerContext {
   readonly localMarkers: MarkerDestination
   readonly fetchSessions: FetchSessions
   readonly topicClients?: TopicClients
+  readonly justFenced?: JustFenced
   /** What `ottla.like` has refused, or undefined without that key. */
   readonly likeRefusals?: LikeRefusals | undefined
   /** Knows the settings and clocks in which nodes differ, and compares them again on request. */

@@ -17,6 +17,7 @@ import {
 import { controllerForClients, reachableBrokers } from '../broker-endpoints.ts'
 import { departsFor } from '../departs-for.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
+import { needsJustFenced } from '../just-fenced.ts'
 import { type TopicDraft, topicDescriber, viewOf } from '../metadata-topics.ts'
 import { presumesLeaders, withPresumedLeaders } from '../presumed-leaders.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
@@ -136,7 +137,7 @@ function allTopics(context: RequestContext, request: MetadataRequest): MetadataR
   const { advertised } = context.caller
   const operations = topicOperations(context, request)
   // All versions share the same object; the writer skips fields that a version does not have.
-  const key = `${viewOf(context)}/${advertised.host}:${advertised.port}/${operations}/${clusterOperations(context, request)}`
+  const key = `${viewOf(context)}/${advertised.host}:${advertised.port}/${operations}/${clusterOperations(context, request)}/${listedIfFenced(context)}`
   const responses = responsesOfImages.getOrInsertComputed(image, () => new Map())
   if (responses.size > MAX_RESPONSES_OF_IMAGE) responses.clear()
   return responses.getOrInsertComputed(key, () => {
@@ -182,15 +183,21 @@ function clusterOperations({ apiVersion }: RequestContext, request: MetadataRequ
     : OPERATIONS_NOT_REQUESTED
 }
 
+/** This broker is among them: librdkafka drops unlisted brokers, and may keep none. */
+function listedIfFenced({ broker, caller, apiVersion }: RequestContext): number[] {
+  const others = needsJustFenced(caller, apiVersion) ? broker.justFenced?.brokerIds : undefined
+  return [broker.brokerId, ...(others ?? [])]
+}
+
 function reply(
   context: RequestContext,
   request: MetadataRequest,
   topics: readonly TopicDraft[],
 ): MetadataResponseDraft {
   const image = context.broker.metadata.current
+  const listed = listedIfFenced(context)
   return {
-    // This broker is listed even if fenced: librdkafka drops unlisted brokers, and may keep none.
-    brokers: reachableBrokers(context, (id) => id === context.broker.brokerId).map(
+    brokers: reachableBrokers(context, (id) => listed.includes(id)).map(
       ({ brokerId, host, port, rack }) => ({
         nodeId: brokerId,
         host,

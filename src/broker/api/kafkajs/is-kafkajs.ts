@@ -3,7 +3,7 @@ import { hasHeader, producerEpochOf } from '../../../records/batch.ts'
 import type { RequestContext } from '../request-context.ts'
 
 /** Highest version of Metadata that kafkajs 2 knows. */
-const METADATA_OF_KAFKAJS = 6
+export const METADATA_OF_KAFKAJS = 6
 
 /**
  * Reports whether a request comes from kafkajs 2. Clients that send the same versions of other

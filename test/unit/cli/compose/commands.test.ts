@@ -7,6 +7,7 @@ import { reservedPorts } from '../../../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../../../src/env/node/net/network.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { selfSigned } from '../../../../src/security/self-signed.ts'
+import { brokersAt } from '../../../brokers-at.ts'
 import { connected } from '../../../connected.ts'
 import { HOST } from '../../../host.ts'
 import { OttlaProcess } from '../process.ts'
@@ -125,6 +126,32 @@ it(
     expect(stderr).toContain('ottla: topics from init: orders (2 partitions), open\n')
     expect(stderr).not.toMatch(/of-ann|of-bob|warning/)
     expect(readdirSync(folder).sort()).toEqual(Object.keys(files))
+  },
+  TIMEOUT_MS,
+)
+
+it.each([
+  ['PLAINTEXT://:9092', ''],
+  ['PLAINTEXT://0.0.0.0:9092', 'PLAINTEXT://localhost:9092'],
+])(
+  'all nodes with the listener %s name the published addresses',
+  async (listeners, advertised) => {
+    const { addresses, ottla } = await project({
+      'compose.yaml': `x-broker: &broker
+  image: confluentinc/cp-kafka:7.6.1
+  environment:
+    KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
+    KAFKA_LISTENERS: ${listeners}
+    ${advertised && `KAFKA_ADVERTISED_LISTENERS: ${advertised}`}
+services:
+  one: {<<: *broker, ports: ["%P0:9092"]}
+  two: {<<: *broker, ports: ["%P1:9092"]}`,
+    })
+    await ottla('run', '--compose', 'compose.yaml', '--', ...WAITING).prints(/.*\n/)
+    const ports = addresses.slice(0, 2).map((address) => Number(address.split(':')[1]))
+    const [ofOne, ofTwo] = await Promise.all(ports.map((port) => brokersAt(port)))
+    expect(ofOne.map(({ port }) => port)).toEqual(ports)
+    expect(ofTwo).toEqual(ofOne)
   },
   TIMEOUT_MS,
 )

@@ -1,6 +1,7 @@
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { describe, expect, it } from 'vitest'
+import { brokersAt } from '../../../brokers-at.ts'
 import { KRAFT, startEngine, WAITS } from './docker.ts'
 
 const TOPICS = ['kafka-topics.sh', '--bootstrap-server', 'localhost:9093']
@@ -210,6 +211,12 @@ describe('a network', () => {
     await expect
       .poll(async () => (await (await nodes[0].client()).describeCluster()).brokers)
       .toHaveLength(3)
+    const brokers = await Promise.all(
+      nodes.map(async (node, index) => ({ nodeId: index + 1, port: await node.port() })),
+    )
+    const told = async () => Promise.all(brokers.map(({ port }) => brokersAt(port, '127.0.0.1')))
+    await expect.poll(told).toMatchObject([brokers, brokers, brokers])
+    expect(new Set((await told()).map((each) => JSON.stringify(each))).size).toBe(1)
   })
 
   it('is listed and pruned only as the filters say', async () => {

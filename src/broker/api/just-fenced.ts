@@ -1,0 +1,43 @@
+// Knows which brokers were fenced a moment ago, for the one client that must still see them.
+import type { Clock } from '../../env/env.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import { METADATA_OF_KAFKAJS } from './kafkajs/is-kafkajs.ts'
+
+/** Kafka lists a dead broker until its session ends, which takes this long by default. */
+const LISTED_MS = 9_000
+
+export class JustFenced {
+  readonly #clock: Clock
+  readonly #fencedAtMs = new Map<number, number>()
+
+  constructor(clock: Clock, metadata: MetadataView) {
+    this.#clock = clock
+    let before = metadata.current.brokers
+    metadata.subscribe(({ brokers }, { brokersChanged }) => {
+      if (!brokersChanged) return
+      for (const { brokerId, fenced } of before.values()) {
+        if (!brokers.get(brokerId)?.fenced) this.#fencedAtMs.delete(brokerId)
+        else if (!fenced) this.#fencedAtMs.set(brokerId, clock.monotonicMs())
+      }
+      before = brokers
+    })
+  }
+
+  get brokerIds(): number[] {
+    const sinceMs = this.#clock.monotonicMs() - LISTED_MS
+    return [...this.#fencedAtMs].flatMap(([id, atMs]) => (atMs > sinceMs ? [id] : []))
+  }
+}
+
+/**
+ * Reports whether a Metadata request comes from @platformatic/kafka. It looks for a new coordinator
+ * when the old one refuses a connection, but never once that broker is unlisted. Like kafkajs, it
+ * asks for versions only on its first connection.
+ */
+export function needsJustFenced(
+  caller: { software?: { readonly name: string }; apiVersionsVersion?: number },
+  metadataVersion: number,
+): boolean {
+  if (caller.apiVersionsVersion === undefined) return metadataVersion > METADATA_OF_KAFKAJS
+  return caller.software?.name === 'platformatic-kafka'
+}
