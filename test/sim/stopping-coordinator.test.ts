@@ -27,7 +27,7 @@ async function stopBesideMember(first?: 'leaves' | 'disconnects') {
 
 it('a coordinator that stops is listed until its quiet member has heard of that', async () => {
   const { run, isListed, beat } = await stopBesideMember()
-  await run.pass(2_900)
+  await run.pass(5_400)
   expect(isListed()).toBe(true)
   expect((await beat()).errorCode).toBe(ErrorCode.NOT_COORDINATOR)
   await run.pass(200)
@@ -36,7 +36,7 @@ it('a coordinator that stops is listed until its quiet member has heard of that'
 
 it('a member that hangs delays the stop of its coordinator only briefly', async () => {
   const { run, stopped, isListed } = await stopBesideMember()
-  await run.pass(3_800)
+  await run.pass(6_300)
   expect(isListed()).toBe(false)
   await run.finish(stopped)
 })

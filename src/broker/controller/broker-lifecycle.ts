@@ -52,8 +52,11 @@ const HEARTBEATS_PER_SESSION = 4
 const EAGER_HEARTBEAT_MS = 50
 /** How long the last broker of a cluster waits for a controller, which may have stopped too. */
 const LAST_HEARTBEAT_MS = 250
-/** The longest wait of a stop for members of groups. Most clients send a heartbeat every 3 s. */
-const LISTED_MS = 3_500
+/**
+ * The longest time that a broker which stops stays in Metadata for its members. A quiet consumer of
+ * kafkajs, and any with the protocol of KIP-848, sends a heartbeat only every 5 s.
+ */
+const LISTED_MS = 6_000
 /** Interval at which the broker checks whether its metadata contain its registration. */
 const FOLLOWING_MS = 5
 
@@ -192,7 +195,9 @@ export class BrokerLifecycle {
     this.#staysListed = () => hasUntoldMembers() && clock.monotonicMs() < listedUntilMs
     this.#beatSoon(0)
     const isOver = () => this.#mayStop || this.#isStranded || this.#isLast() || this.#stopped
-    const [finished, endMs] = [this.#until(isOver), clock.monotonicMs() + timeoutMs]
+    const finished = this.#until(isOver)
+    const leastEndMs = hasUntoldMembers() ? listedUntilMs + LAST_HEARTBEAT_MS : 0
+    const endMs = Math.max(clock.monotonicMs() + timeoutMs, leastEndMs)
     // A heartbeat hangs if the other voters have stopped meanwhile, so the metadata is watched too.
     while (!isOver() && clock.monotonicMs() < endMs)
       await within(clock, EAGER_HEARTBEAT_MS, finished, () => undefined)
