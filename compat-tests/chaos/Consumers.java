@@ -14,9 +14,8 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThr
 import org.apache.kafka.streams.processor.api.*;
 
 /** The consumer that consumers.ts describes, with the Java client. */
-public record Consumers(String id, String servers, String mode, CompletableFuture<Void> stop) {
+public record Consumers(String id, String servers, String mode, String group, String topic, CompletableFuture<Void> stop) {
   static final Duration POLL = Duration.ofMillis(100);
-  static final List<String> TOPICS = List.of("orders");
   static final ByteArrayDeserializer BYTES = new ByteArrayDeserializer();
 
   public static void main(String[] arguments) throws Exception {
@@ -26,7 +25,7 @@ public record Consumers(String id, String servers, String mode, CompletableFutur
         jobs.get(words[1]).stop.complete(null);
         return;
       }
-      jobs.put(words[1], new Consumers(words[1], words[2], words[3], new CompletableFuture<>()));
+      jobs.put(words[1], new Consumers(words[1], words[2], words[3], words[4], words[5], new CompletableFuture<>()));
       new Thread(jobs.get(words[1])::run).start();
     });
     System.exit(0);
@@ -55,7 +54,7 @@ public record Consumers(String id, String servers, String mode, CompletableFutur
 
   void consume() {
     var automatic = mode.equals("auto") || mode.equals("latest");
-    var config = new HashMap<String, Object>(Map.of("bootstrap.servers", servers, "group.id", "billing",
+    var config = new HashMap<String, Object>(Map.of("bootstrap.servers", servers, "group.id", group,
         "auto.offset.reset", mode.equals("latest") ? "latest" : "earliest", "enable.auto.commit", automatic));
     switch (mode) {
       case "cooperative" -> config.put("partition.assignment.strategy", CooperativeStickyAssignor.class.getName());
@@ -63,16 +62,16 @@ public record Consumers(String id, String servers, String mode, CompletableFutur
       case "kip-848" -> config.put("group.protocol", "consumer");
       default -> {}
     }
-    Map<String, Object> writing = Map.of("bootstrap.servers", servers, "transactional.id", "billing");
+    Map<String, Object> writing = Map.of("bootstrap.servers", servers, "transactional.id", group);
     var bytes = new ByteArraySerializer();
     var positions = new HashMap<TopicPartition, OffsetAndMetadata>();
     try (var producer = mode.equals("transaction") ? new KafkaProducer<>(writing, bytes, bytes) : null;
         var consumer = new KafkaConsumer<>(config, BYTES, BYTES)) {
       if (producer != null) producer.initTransactions();
       if (mode.equals("assign")) {
-        consumer.assign(consumer.partitionsFor("orders").stream().map(each -> new TopicPartition("orders", each.partition())).toList());
+        consumer.assign(consumer.partitionsFor(topic).stream().map(each -> new TopicPartition(topic, each.partition())).toList());
       } else {
-        consumer.subscribe(TOPICS, listener(consumer, positions));
+        consumer.subscribe(List.of(topic), listener(consumer, positions));
       }
       while (!stop.isDone()) {
         var records = consumer.poll(POLL);
@@ -112,11 +111,11 @@ public record Consumers(String id, String servers, String mode, CompletableFutur
   void share() throws Exception {
     try (var admin = Admin.create(Map.<String, Object>of("bootstrap.servers", servers))) {
       var earliest = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
-      admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, "billing"), List.of(earliest))).all().get();
+      admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, group), List.of(earliest))).all().get();
     }
-    Map<String, Object> config = Map.of("bootstrap.servers", servers, "group.id", "billing");
+    Map<String, Object> config = Map.of("bootstrap.servers", servers, "group.id", group);
     try (var consumer = new KafkaShareConsumer<>(config, BYTES, BYTES)) {
-      consumer.subscribe(TOPICS);
+      consumer.subscribe(List.of(topic));
       while (!stop.isDone()) {
         for (var record : consumer.poll(POLL)) say("record " + record.partition() + " " + record.offset());
       }
@@ -126,14 +125,14 @@ public record Consumers(String id, String servers, String mode, CompletableFutur
   void streams() throws Exception {
     var builder = new StreamsBuilder();
     // Unlike `foreach`, a processor learns the offset of a record.
-    builder.stream("orders").process(() -> new ContextualProcessor<Object, Object, Void, Void>() {
+    builder.stream(topic).process(() -> new ContextualProcessor<Object, Object, Void, Void>() {
       public void process(org.apache.kafka.streams.processor.api.Record<Object, Object> record) {
         context().recordMetadata().ifPresent(at -> say("record " + at.partition() + " " + at.offset()));
       }
     });
-    var folder = Files.createTempDirectory("billing");
+    var folder = Files.createTempDirectory(group);
     var serde = Serdes.ByteArraySerde.class;
-    var config = new StreamsConfig(Map.of("bootstrap.servers", servers, "application.id", "billing",
+    var config = new StreamsConfig(Map.of("bootstrap.servers", servers, "application.id", group,
         "state.dir", folder.toString(), "default.key.serde", serde, "default.value.serde", serde));
     try (var streams = new KafkaStreams(builder.build(), config)) {
       streams.setUncaughtExceptionHandler(error -> {

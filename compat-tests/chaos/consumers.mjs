@@ -3,15 +3,15 @@ import { importPlatformatic, serve } from './jobs.mjs'
 
 const isAutomatic = (mode) => mode === 'auto' || mode === 'latest'
 
-async function kafkajs({ brokers, mode, say, stopped }) {
+async function kafkajs({ brokers, mode, group, topic, say, stopped }) {
   const { Kafka, logLevel } = (await import('kafkajs')).default
   const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
   const consumer = kafka.consumer({
-    groupId: 'billing',
+    groupId: group,
     retry: { restartOnFailure: async () => false },
   })
-  const producer = kafka.producer({ transactionalId: 'billing', idempotent: true })
-  const eachMessage = async ({ topic, partition, message: { key, value, offset } }) => {
+  const producer = kafka.producer({ transactionalId: group, idempotent: true })
+  const eachMessage = async ({ partition, message: { key, value, offset } }) => {
     say('record', partition, offset)
     const next = { partition, offset: String(Number(offset) + 1) }
     if (mode === 'manual') await consumer.commitOffsets([{ topic, ...next }])
@@ -20,7 +20,7 @@ async function kafkajs({ brokers, mode, say, stopped }) {
     try {
       await transaction.send({ topic: 'out', messages: [{ key, value }] })
       const topics = [{ topic, partitions: [next] }]
-      await transaction.sendOffsets({ consumerGroupId: 'billing', topics })
+      await transaction.sendOffsets({ consumerGroupId: group, topics })
       await transaction.commit()
     } catch (error) {
       // kafkajs calls the handler again after some errors, which needs a new transaction.
@@ -29,12 +29,12 @@ async function kafkajs({ brokers, mode, say, stopped }) {
     }
   }
   consumer.on('consumer.group_join', ({ payload }) =>
-    say('assigned', payload.memberAssignment.orders ?? []),
+    say('assigned', payload.memberAssignment[topic] ?? []),
   )
   try {
     if (mode === 'transaction') await producer.connect()
     await consumer.connect()
-    await consumer.subscribe({ topics: ['orders'], fromBeginning: mode !== 'latest' })
+    await consumer.subscribe({ topics: [topic], fromBeginning: mode !== 'latest' })
     await new Promise((resolve, reject) => {
       consumer.on('consumer.crash', ({ payload: { error, restart } }) => {
         // A new cluster may still load its coordinator, and kafkajs waits for that by a restart.
@@ -50,19 +50,19 @@ async function kafkajs({ brokers, mode, say, stopped }) {
   }
 }
 
-async function platformatic({ brokers, mode, say, stopped }) {
+async function platformatic({ brokers, mode, group, topic, say, stopped }) {
   const { Consumer, Producer } = await importPlatformatic()
-  const common = { clientId: 'billing', bootstrapBrokers: brokers }
+  const common = { clientId: group, bootstrapBrokers: brokers }
   const special = { static: { groupInstanceId: 'one' }, 'kip-848': { groupProtocol: 'consumer' } }
-  const consumer = new Consumer({ ...common, groupId: 'billing', ...special[mode] })
-  const producer = new Producer({ ...common, transactionalId: 'billing', idempotent: true })
+  const consumer = new Consumer({ ...common, groupId: group, ...special[mode] })
+  const producer = new Producer({ ...common, transactionalId: group, idempotent: true })
   consumer.on('consumer:group:join', () =>
     say('assigned', consumer.assignments?.[0]?.partitions ?? []),
   )
   const failed = new Promise((_, reject) => consumer.on('error', reject))
   const read = async () => {
     const stream = await consumer.consume({
-      topics: ['orders'],
+      topics: [topic],
       autocommit: isAutomatic(mode),
       // The default mode ignores committed offsets.
       mode: 'committed',

@@ -39,9 +39,9 @@ def confluent(job):
         "kip-848": {"group.protocol": "consumer"},
     }.get(mode, {})
     common = {"bootstrap.servers": job.servers, "log_level": 0}
-    group = {"group.id": "billing", "auto.offset.reset": "earliest", "enable.auto.commit": mode in AUTOMATIC}
+    group = {"group.id": job.group, "auto.offset.reset": "earliest", "enable.auto.commit": mode in AUTOMATIC}
     if mode == "transaction":
-        producer = confluent_kafka.Producer({**common, "transactional.id": "billing"})
+        producer = confluent_kafka.Producer({**common, "transactional.id": job.group})
         producer.init_transactions()
 
     def on_assign(consumer, partitions):
@@ -53,10 +53,10 @@ def confluent(job):
 
     with contextlib.closing(confluent_kafka.Consumer({**common, **group, **special})) as consumer:
         if mode == "assign":
-            numbers = consumer.list_topics("orders").topics["orders"].partitions
-            consumer.assign([confluent_kafka.TopicPartition("orders", number) for number in numbers])
+            numbers = consumer.list_topics(job.topic).topics[job.topic].partitions
+            consumer.assign([confluent_kafka.TopicPartition(job.topic, number) for number in numbers])
         else:
-            consumer.subscribe(["orders"], on_assign, lambda _, gone: held.on_partitions_revoked(gone))
+            consumer.subscribe([job.topic], on_assign, lambda _, gone: held.on_partitions_revoked(gone))
         while job.running:
             record = consumer.poll(0.1)
             if record is None:
@@ -68,7 +68,7 @@ def confluent(job):
             if mode == "transaction":
                 producer.begin_transaction()
                 producer.produce("out", record.value(), record.key())
-                offset = confluent_kafka.TopicPartition("orders", record.partition(), record.offset() + 1)
+                offset = confluent_kafka.TopicPartition(job.topic, record.partition(), record.offset() + 1)
                 producer.send_offsets_to_transaction([offset], consumer.consumer_group_metadata())
                 producer.commit_transaction()
             elif mode not in WITHOUT_OWN_COMMITS:
@@ -79,7 +79,7 @@ def options_of(job):
     """Returns the options that kafka-python and aiokafka have in common."""
     return {
         "bootstrap_servers": job.servers.split(","),
-        "group_id": "billing",
+        "group_id": job.group,
         "group_instance_id": "one" if job.mode == "static" else None,
         "auto_offset_reset": "latest" if job.mode == "latest" else "earliest",
         "enable_auto_commit": job.mode in AUTOMATIC,
@@ -96,13 +96,13 @@ def kafka_python(job):
     with contextlib.ExitStack() as stack:
         consumer = stack.enter_context(contextlib.closing(kafka.KafkaConsumer(**options)))
         if job.mode == "transaction":
-            producer = kafka.KafkaProducer(bootstrap_servers=job.servers.split(","), transactional_id="billing")
+            producer = kafka.KafkaProducer(bootstrap_servers=job.servers.split(","), transactional_id=job.group)
             stack.callback(producer.close)
             producer.init_transactions()
         if job.mode == "assign":
-            consumer.assign([kafka.TopicPartition("orders", n) for n in consumer.partitions_for_topic("orders")])
+            consumer.assign([kafka.TopicPartition(job.topic, n) for n in consumer.partitions_for_topic(job.topic)])
         else:
-            consumer.subscribe(["orders"], listener=Listener(job))
+            consumer.subscribe([job.topic], listener=Listener(job))
         while job.running:
             # kafka-python 3.0.12 may lose its assignment for good if a poll times out during a join.
             for partition, records in consumer.poll(3000).items():
@@ -126,13 +126,13 @@ async def with_aiokafka(job):
     async with contextlib.AsyncExitStack() as stack:
         consumer = aiokafka.AIOKafkaConsumer(**options_of(job))
         if job.mode != "assign":
-            consumer.subscribe(["orders"], listener=Listener(job))
+            consumer.subscribe([job.topic], listener=Listener(job))
         await stack.enter_async_context(consumer)
         if job.mode == "assign":
             # A consumer of aiokafka knows the partitions of a topic only after it has chosen some.
-            consumer.assign([aiokafka.TopicPartition("orders", n) for n in range(3)])
+            consumer.assign([aiokafka.TopicPartition(job.topic, n) for n in range(3)])
         if job.mode == "transaction":
-            producer = aiokafka.AIOKafkaProducer(bootstrap_servers=job.servers, transactional_id="billing")
+            producer = aiokafka.AIOKafkaProducer(bootstrap_servers=job.servers, transactional_id=job.group)
             await stack.enter_async_context(producer)
         while job.running:
             for partition, records in (await consumer.getmany(timeout_ms=100)).items():
@@ -143,7 +143,7 @@ async def with_aiokafka(job):
                     async with producer.transaction():
                         for record in records:
                             await producer.send("out", record.value, record.key)
-                        await producer.send_offsets_to_transaction(offsets, "billing")
+                        await producer.send_offsets_to_transaction(offsets, job.group)
                 # aiokafka rebalances in the background, also between two commits of this loop.
                 elif job.mode not in WITHOUT_OWN_COMMITS and partition in consumer.assignment():
                     await consumer.commit(offsets)

@@ -1,8 +1,8 @@
 // Consumers of the stock clients, written as in their introductions: they have the default timers
-// and catch no error. Each reads the topic `orders` in the group `billing`. As a job of `jobs.ts`
-// it prints `record PARTITION OFFSET`, `assigned P,P,…` if its library tells, and `stopped`.
+// and catch no error. Each reads one topic in a group. As a job of `jobs.ts` it prints
+// `record PARTITION OFFSET`, `assigned P,P,…` if its library tells, and `stopped`.
 import { goProgram, rustProgram, streamsJars } from '../runner/toolchains.ts'
-import { inJava, inNode, inPython, JobProcess } from './jobs.ts'
+import { BILLING, inJava, inNode, inPython, JobProcess } from './jobs.ts'
 
 /** A consumer commits after each record or poll, unless its mode is about commits. */
 export type Mode =
@@ -88,7 +88,12 @@ export function prepareConsumers(client: Client): JobProcess {
   return program
 }
 
-export function startConsumer(client: Client, mode: Mode, servers: string): StockConsumer {
+export function startConsumer(
+  client: Client,
+  mode: Mode,
+  servers: string,
+  names = BILLING,
+): StockConsumer {
   const program = prepareConsumers(client)
   let markEnded = () => {}
   const ended = new Promise<void>((resolve) => {
@@ -103,16 +108,21 @@ export function startConsumer(client: Client, mode: Mode, servers: string): Stoc
       return ended
     },
   }
-  const askToStop = program.start(servers, mode, (word, rest) => {
-    const atMs = performance.now()
-    const numbers = (rest.match(/\d+/g) ?? []).map(Number)
-    const [partition = -1, offset = -1] = numbers
-    if (word === 'record') consumer.records.push({ partition, offset, atMs })
-    if (word === 'assigned')
-      consumer.assignments.push({ partitions: numbers.sort((one, other) => one - other), atMs })
-    if (word === 'error') consumer.error ??= rest
-    if (word === 'error' || word === 'stopped') markEnded()
-  })
+  const askToStop = program.start(
+    servers,
+    mode,
+    (word, rest) => {
+      const atMs = performance.now()
+      const numbers = (rest.match(/\d+/g) ?? []).map(Number)
+      const [partition = -1, offset = -1] = numbers
+      if (word === 'record') consumer.records.push({ partition, offset, atMs })
+      if (word === 'assigned')
+        consumer.assignments.push({ partitions: numbers.sort((one, other) => one - other), atMs })
+      if (word === 'error') consumer.error ??= rest
+      if (word === 'error' || word === 'stopped') markEnded()
+    },
+    names,
+  )
   return consumer
 }
 

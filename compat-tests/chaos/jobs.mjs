@@ -12,14 +12,14 @@ const textOf = (error) => [error, ...(error.errors ?? []).map(textOf)].join(' ')
 export async function serve(run, lastWord) {
   const stops = new Map()
   for await (const line of createInterface({ input: process.stdin })) {
-    const [verb, id, servers, mode] = line.split(' ')
+    const [verb, id, servers, mode, group, topic] = line.split(' ')
     if (verb === 'stop') {
       stops.get(id)()
       continue
     }
     const say = (...words) => console.log(id, words.join(' ').replaceAll('\n', ' '))
     const stopped = new Promise((resolve) => stops.set(id, resolve))
-    run({ brokers: servers.split(','), mode, say, stopped }).then(
+    run({ brokers: servers.split(','), mode, group, topic, say, stopped }).then(
       () => say(lastWord),
       (error) => say('error', textOf(error)),
     )

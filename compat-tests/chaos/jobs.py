@@ -8,8 +8,9 @@ logging.disable()
 
 
 class Job:
-    def __init__(self, name, servers, mode):
+    def __init__(self, name, servers, mode, group, topic):
         self.name, self.servers, self.mode, self.running = name, servers, mode, True
+        self.group, self.topic = group, topic
 
     def say(self, *words):
         line = " ".join(map(str, [self.name, *words])).replace("\n", " ")

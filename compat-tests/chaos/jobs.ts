@@ -6,9 +6,12 @@ import { compatFolder, platformaticModules, python, SHORT_LIVED_JVM } from '../r
 /** Gets the first word and the rest of each line that a job prints. */
 export type Listener = (word: string, rest: string) => void
 
+export const BILLING = { group: 'billing', topic: 'orders' }
+
 /**
- * A process that runs several jobs at once. It reads `start ID SERVERS MODE` and `stop ID`, and
- * begins each line that it prints with the ID of a job. A job that fails prints `error TEXT`.
+ * A process that runs several jobs at once. It reads `start ID SERVERS MODE GROUP TOPIC` and
+ * `stop ID`, and begins each line that it prints with the ID of a job. A job that fails prints
+ * `error TEXT`.
  */
 export class JobProcess {
   private readonly child
@@ -31,11 +34,11 @@ export class JobProcess {
   }
 
   /** Starts a job, and returns the function that asks it to stop. */
-  start(servers: string, mode: string, listener: Listener): () => void {
+  start(servers: string, mode: string, listener: Listener, { group, topic } = BILLING): () => void {
     const id = String(this.listeners.size)
     this.listeners.set(id, listener)
     if (this.failure !== undefined) listener('error', this.failure)
-    this.child.stdin.write(`start ${id} ${servers} ${mode}\n`)
+    this.child.stdin.write(`start ${id} ${servers} ${mode} ${group} ${topic}\n`)
     return () => void this.child.stdin.write(`stop ${id}\n`)
   }
 

@@ -472,6 +472,23 @@ const release: readonly Row[] = [
     program: () => typescript('busy/busy.ts'),
     runs: 'alone',
   },
+  {
+    name: 'rolling',
+    what: 'a producer and two consumers of each stock client through a rolling restart',
+    paths: [...paths.REPLICATION, ...paths.GROUPS, ...own('rolling/', 'chaos/', 'go/chaos/')],
+    needs: [
+      java,
+      javaClients,
+      streamsJars,
+      python,
+      platformaticModules,
+      () => goProgram('chaos-consumers', 'go/chaos/consumers'),
+      () => goProgram('chaos-producers', 'go/chaos/producers'),
+      () => rustProgram('rust', 'producers'),
+    ],
+    program: () => typescript('rolling/rolling.ts'),
+    runs: 'alone',
+  },
   eventStore('event-store', 'conditional appends of stock clients while leaders are killed', 2),
   {
     name: 'topic-checks',

@@ -31,14 +31,14 @@ func sayAssigned(job jobs.Job, partitions []int32) {
 func franzOptions(job jobs.Job) []kgo.Opt {
 	var held []int32
 	gain := func(_ context.Context, _ *kgo.Client, changed map[string][]int32) {
-		held = append(held, changed["orders"]...)
+		held = append(held, changed[job.Topic]...)
 		sayAssigned(job, held)
 	}
 	lose := func(_ context.Context, _ *kgo.Client, changed map[string][]int32) {
-		held = slices.DeleteFunc(held, func(each int32) bool { return slices.Contains(changed["orders"], each) })
+		held = slices.DeleteFunc(held, func(each int32) bool { return slices.Contains(changed[job.Topic], each) })
 		sayAssigned(job, held)
 	}
-	options := []kgo.Opt{kgo.SeedBrokers(job.Servers...), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")}
+	options := []kgo.Opt{kgo.SeedBrokers(job.Servers...), kgo.ConsumerGroup(job.Group), kgo.ConsumeTopics(job.Topic)}
 	// A callback for revoked partitions would replace the default one, which commits.
 	if !isAutomatic(job) {
 		options = append(options, kgo.DisableAutoCommit(),
@@ -52,7 +52,7 @@ func franzOptions(job jobs.Job) []kgo.Opt {
 	case "kip-848":
 		return append(options, kgo.ServerSideBalancer())
 	case "transaction":
-		return append(options, kgo.TransactionalID("billing"))
+		return append(options, kgo.TransactionalID(job.Group))
 	}
 	return options
 }
@@ -94,7 +94,7 @@ func franz(job jobs.Job) {
 type handler struct{ jobs.Job }
 
 func (h handler) Setup(session sarama.ConsumerGroupSession) error {
-	sayAssigned(h.Job, session.Claims()["orders"])
+	sayAssigned(h.Job, session.Claims()[h.Topic])
 	return nil
 }
 
@@ -128,17 +128,17 @@ func withSarama(job jobs.Job) {
 	case "static":
 		config.Consumer.Group.InstanceId = "one"
 	}
-	group := jobs.Must(sarama.NewConsumerGroup(job.Servers, "billing", config))
+	group := jobs.Must(sarama.NewConsumerGroup(job.Servers, job.Group, config))
 	defer group.Close()
 	for job.Running.Err() == nil {
-		if err := group.Consume(job.Running, []string{"orders"}, handler{job}); job.Running.Err() == nil {
+		if err := group.Consume(job.Running, []string{job.Topic}, handler{job}); job.Running.Err() == nil {
 			jobs.Must(0, err)
 		}
 	}
 }
 
 func kafkaGo(job jobs.Job) {
-	config := kafka.ReaderConfig{Brokers: job.Servers, GroupID: "billing", Topic: "orders"}
+	config := kafka.ReaderConfig{Brokers: job.Servers, GroupID: job.Group, Topic: job.Topic}
 	if job.Mode == "latest" {
 		config.StartOffset = kafka.LastOffset
 	}

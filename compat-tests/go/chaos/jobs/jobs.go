@@ -14,6 +14,8 @@ type Job struct {
 	Running context.Context
 	Servers []string
 	Mode    string
+	Group   string
+	Topic   string
 	id      string
 }
 
@@ -38,7 +40,7 @@ func Serve(run func(Job), lastWord string) {
 			stops[words[1]]()
 			continue
 		}
-		job := Job{id: words[1], Servers: strings.Split(words[2], ","), Mode: words[3]}
+		job := Job{id: words[1], Servers: strings.Split(words[2], ","), Mode: words[3], Group: words[4], Topic: words[5]}
 		job.Running, stops[job.id] = context.WithCancel(context.Background())
 		go func() {
 			defer func() {

@@ -22,7 +22,7 @@ async fn main() {
         stops.insert(words[1].clone(), stop);
         tokio::spawn(async move {
             let id = &words[1];
-            match consume(id, &words[2], &words[3], stopped).await {
+            match consume(&words, stopped).await {
                 Ok(()) => println!("{id} stopped"),
                 Err(error) => println!("{id} error {error}"),
             }
@@ -31,16 +31,15 @@ async fn main() {
 }
 
 async fn consume(
-    id: &str,
-    servers: &str,
-    mode: &str,
+    words: &[String],
     mut stopped: oneshot::Receiver<()>,
 ) -> Result<(), Box<dyn Error + Send + Sync>> {
+    let [id, servers, mode, group, topic] = [1, 2, 3, 4, 5].map(|at| words[at].as_str());
     let automatic = mode == "auto" || mode == "latest";
     let reset = if mode == "latest" { mode } else { "earliest" };
     let settings = [
         ("bootstrap.servers", servers),
-        ("group.id", "billing"),
+        ("group.id", group),
         ("group.protocol", "consumer"),
         ("auto.offset.reset", reset),
         ("enable.auto.commit", &automatic.to_string()),
@@ -50,7 +49,7 @@ async fn consume(
     let text = StringDeserializer::default;
     let mut consumer = KafkaConsumer::<String, String>::new(config, text(), text())?;
     consumer
-        .subscribe_with_topics(vec!["orders".into()])
+        .subscribe_with_topics(vec![topic.into()])
         .await?;
     let mut reported = BTreeSet::new();
     while stopped.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
