@@ -274,7 +274,6 @@ export class Connectors {
     return this.#jobs.close()
   }
 
-  /** Replaces the config. With `basis`, it fails unless the stored config still equals that. */
   /** Gives a connector another config. With `basis`, only if that is still the stored one. */
   async replace(caller: Caller, name: string, given: Config, basis?: Config) {
     const config = { ...given, name }
