@@ -310,7 +310,13 @@ class ClusterSimulation {
     this.#scene.closeClients()
     await this.#whole('the end')
     const { partitions, unclean = [] } = this.#cast
-    for (const partition of [...partitions, ...unclean]) this.#requireEqualReplicas(partition)
+    const compared = [...partitions, ...unclean]
+    // After a full disk, a follower pauses for longer than the shortest time to settle.
+    const endsOf = (partition: Partition) =>
+      new Set(brokers.flatMap((broker) => broker.replicaOf(partition)?.log.writtenOffset ?? []))
+    const haveCaughtUp = () => compared.every((partition) => endsOf(partition).size <= 1)
+    if (!haveCaughtUp()) await world.finish(world.sleep(SETTLE_MS), HEAL_LIMIT_MS, 'catching up')
+    for (const partition of compared) this.#requireEqualReplicas(partition)
     for (const partition of this.#cast.coordinators) requireSameState(brokers, partition)
     const [copy] = this.#hasDamaged ? [] : copiesAgainOn(brokers)
     if (copy !== undefined) throw new Error(`no-needless-copy: ${copy}`)
