@@ -1,4 +1,5 @@
-// Knows which brokers were fenced a moment ago, for the one client that must still see them.
+// Knows which brokers died a moment ago, for the one client that must still see them. A broker that
+// stops cleanly has told its members.
 import type { Clock } from '../../env/env.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { METADATA_OF_KAFKAJS } from './kafkajs/is-kafkajs.ts'
@@ -15,9 +16,10 @@ export class JustFenced {
     let before = metadata.current.brokers
     metadata.subscribe(({ brokers }, { brokersChanged }) => {
       if (!brokersChanged) return
-      for (const { brokerId, fenced } of before.values()) {
+      for (const { brokerId, fenced, inControlledShutdown } of before.values()) {
         if (!brokers.get(brokerId)?.fenced) this.#fencedAtMs.delete(brokerId)
-        else if (!fenced) this.#fencedAtMs.set(brokerId, clock.monotonicMs())
+        else if (!fenced && !inControlledShutdown)
+          this.#fencedAtMs.set(brokerId, clock.monotonicMs())
       }
       before = brokers
     })
