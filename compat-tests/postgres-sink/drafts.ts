@@ -53,7 +53,8 @@ export const draftChecks: Checks = {
         }
         equal(sink.drafts > 8, usesDrafts, `${sink.drafts} drafts`)
         ok(sink.dead.length > 0)
-        outcomes.push([states, sink.dead, { ...sink.progress, notices: sink.harms }, sink.stored])
+        const { dead, progress, harms, stored, written } = sink
+        outcomes.push([states, dead, { ...progress, notices: harms }, stored, written])
       }
       deepEqual(outcomes[0], outcomes[1])
     }

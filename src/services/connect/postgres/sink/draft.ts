@@ -8,6 +8,8 @@ import type { TranslatedRecord, Translator } from './translator.ts'
 export interface Ready {
   /** The outcomes of at least the skipped records and the truncates. */
   readonly entries: readonly Pick<TranslatedRecord, 'outcome'>[]
+  /** The number of further changes, which `entries` leaves out. */
+  readonly unlisted?: number
   readonly queries: readonly Query[]
 }
 
@@ -18,6 +20,7 @@ export class Draft {
   readonly #version: number
   readonly #planner: Planner
   readonly #entries: Pick<TranslatedRecord, 'outcome'>[] = []
+  #unlisted = 0
 
   constructor(translator: Translator, targets: TargetTables, maxRows: number) {
     this.#translator = translator
@@ -36,6 +39,7 @@ export class Draft {
     else if (outcome === undefined || outcome.table.hasTriggers) return false
     else {
       if (outcome.kind === 'truncate') this.#entries.push({ outcome })
+      else this.#unlisted++
       this.#planner.add(outcome)
     }
     return true
@@ -44,6 +48,7 @@ export class Draft {
   /** Returns undefined if the cached tables have changed or grown stale in the meantime. */
   finish(): Ready | undefined {
     if (this.#targets.version !== this.#version || this.#targets.areStale) return undefined
-    return { entries: this.#entries, queries: this.#planner.statements.map(queryOf) }
+    const queries = this.#planner.statements.map(queryOf)
+    return { entries: this.#entries, unlisted: this.#unlisted, queries }
   }
 }

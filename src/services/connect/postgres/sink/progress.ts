@@ -36,8 +36,8 @@ export class Progress {
   }
 
   /** Notes a committed transaction. `unmatched` counts its updates that have found no row. */
-  add(done: Ready['entries'], unmatched: number): void {
-    let changes = 0
+  add(done: Ready['entries'], unmatched: number, unlisted = 0): void {
+    let changes = unlisted
     for (const { outcome } of done) {
       if (isChange(outcome)) changes++
       if (outcome === 'delete') this.#skip('skippedDeletes', 1)

@@ -136,7 +136,7 @@ export class Writer {
         return executed
       })
       this.#offsets.committed(positions)
-      this.#progress.add(ready.entries, unmatched)
+      this.#progress.add(ready.entries, unmatched, ready.unlisted)
       return true
     } catch (error) {
       // A deferred constraint is checked only by the commit.
