@@ -70,7 +70,10 @@ export async function requireSinkGuarded(page: Page, url: string, address: strin
   await page.keyboard.press('Escape')
   const ofKafka = `kafka-consumer-groups --bootstrap-server ${address} --group ${groupId}`
   for (const [words, refusal] of [
-    [`group seek ${groupId} --to start -b ${address}`, /has 1 member/],
+    [
+      `group seek ${groupId} --to start -b ${address}`,
+      /has 1 member: pause the connector lake first/,
+    ],
     [`group delete ${groupId} -b ${address}`, /not empty/],
     [`${ofKafka} --delete-offsets --topic lines`, /subscribed/],
   ] as const) {

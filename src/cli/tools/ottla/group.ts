@@ -19,6 +19,7 @@ import {
 } from '../../../client/topic-partition.ts'
 import { describeTopics } from '../../../client/topics.ts'
 import { totalLag } from '../../../client/uncommitted-lag.ts'
+import { sinkIn } from '../../../services/connect/runtime/names.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
@@ -183,9 +184,9 @@ async function requireEmpty(client: KafkaClient, groupId: string): Promise<void>
   const [described] = await describeAnyGroups(client, [groupId])
   const count = described?.members.length ?? 0
   if (count === 0) return
-  throw new ToolFailure(
-    `${groupId} has ${count} ${count === 1 ? 'member' : 'members'}: stop them first`,
-  )
+  const sink = described && sinkIn(described)
+  const remedy = sink === undefined ? 'stop them first' : `pause the connector ${sink} first`
+  throw new ToolFailure(`${groupId} has ${count} ${count === 1 ? 'member' : 'members'}: ${remedy}`)
 }
 
 async function chosenPartitions(

@@ -64,6 +64,10 @@ async function redrive(client: KafkaClient, options: ParsedOptions, context: Too
     const rows = plan.topics.map((each) => [each.name, each.letters])
     return { ...table(['original topic', 'letters'], rows, noneWaits(name, plan)), json: plan }
   }
+  if (plan.topics.length === 0 && plan.sentBefore === 0 && offsetsIn(choice.ranges) > 0) {
+    const key = 'errors.deadletterqueue.context.headers.enable=true'
+    throw new ToolFailure(`${noneWaits(name, plan)}; a sink adds those with ${key}`)
+  }
   if (plan.topics.length === 0) {
     return done(noneWaits(name, plan), { ...NONE_SENT, sentBefore: plan.sentBefore, left: 0 })
   }

@@ -84,7 +84,7 @@ export const command: ClientCommand = {
     ),
     retry: verb('NAME', 'try the records that have failed again now', async (subscriptions, name) =>
       done(
-        `no record of ${name} waits for its next attempt any more`,
+        `the records of ${name} that have failed are tried again now`,
         await subscriptions.retry(name),
       ),
     ),

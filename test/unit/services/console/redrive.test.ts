@@ -288,7 +288,13 @@ it('the command sends nothing to a service, nor letters of a webhook without --f
   expect([await valuesOf('forged'), await valuesOf('hook')]).toEqual([[], []])
   await ottla('redrive hook.dead --force')
   expect(await valuesOf('hook')).toEqual(['a'])
-  expect(await ottla('redrive none')).toMatchObject({ code: 1, stderr: /no topic none/ })
+  await withLetters('bare', [{ key: null, value: Buffer.from('a') }])
+  const bare = await ottla('redrive bare.dead')
+  expect([bare.code, bare.stderr]).toEqual([1, expect.stringContaining('context.headers.enable')])
+  expect(await ottla('redrive none')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('no topic none'),
+  })
 })
 
 it('the command needs the ACLs that its guide lists, and names them', SLOW, async () => {
