@@ -166,6 +166,9 @@ await scene('a connector is typed as properties', 'connectors', async (page) => 
   })
   await press(page, 'Save')
   await shown(page, STALE)
+  await fetch(`${broker.connectUrl}/connectors/lake`, { method: 'DELETE' })
+  for (let loads = 0; loads < 2; loads++) await page.waitForResponse('**/api/connectors')
+  equal(await fieldOf(page, 'Config').inputValue(), properties('3'))
 })
 
 await scene('Escape asks, and a known schema is named by its version', 'schemas', async (page) => {

@@ -269,5 +269,16 @@ await scene(
   },
 )
 
+await scene(
+  ['consume', 'a search that was not sent stays behind on its page'],
+  ['unsent', numbered('first', 1)],
+  async (page) => {
+    await page.getByPlaceholder('Search keys').pressSequentially('hit')
+    await page.goto(`${broker.consoleUrl}/#/topics`)
+    await page.getByRole('link', { name: 'unsent' }).waitFor()
+    equal(new URL(page.url()).hash, '#/topics')
+  },
+)
+
 await admin.disconnect()
 await close()

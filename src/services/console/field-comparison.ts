@@ -15,6 +15,9 @@ const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
 const SEPARATED = /^[-+]?(?:\d*,\d[\d,.]*|\d{1,3}(?:[.'’_ ]\d{3})+(?:[.,]\d+)?)$/
 /** An amount with a currency or a percent sign, or a negative one as accountants write it. */
 const ADORNED = /^(?:-?\p{Sc} ?-?[\d.,]+|-?[\d.,]+ ?[\p{Sc}%]|\([\d.,]+\)|[\d.,]+-)$/u
+const DATE = /^\d{4}-\d\d/
+/** A number that may be a year, a day or a time since 1970. A shorter one is no date. */
+const MAY_BE_TIME = /^\d{4}/
 const LEADING_ZERO = /^[-+]?0\d/
 const BOOLEAN = /^(true|false)$/i
 
@@ -51,9 +54,14 @@ export function orderTo(field: string, value: string): (text: string) => number 
   const { wanted, digits, number, isAmbiguous } = readingOf(value)
   if (isAmbiguous) throw noNumber(field, value)
   if (number !== undefined) return orderToNumber(number)
+  if (wanted.trim() === '') throw new HttpError(400, `${field} needs a value to be compared with`)
+  const isDate = DATE.test(digits)
   const hasDigits = /\d/.test(digits)
   return (text) => {
-    if (hasDigits && NUMBER.test(text)) throw noNumber(field, value)
+    if (hasDigits && NUMBER.test(text)) {
+      if (isDate && !MAY_BE_TIME.test(text)) return Number.NaN
+      throw noNumber(field, value)
+    }
     const own = composed(text)
     if (text === value || own === wanted) return 0
     return own < wanted ? -1 : 1

@@ -52,6 +52,7 @@ const lacking = (rows: string, operation: 'DESCRIBE' | 'READ'): Hiding => ({
 const HIDINGS: ReadonlyMap<string, Hiding> = new Map([
   ['overview', TOPICS],
   ['topics', TOPICS],
+  ['cluster', TOPICS],
   ['groups', GROUPS],
   ['topics/:name/groups', GROUPS],
   ['connectors', ofOthers('connectors')],

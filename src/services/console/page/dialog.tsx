@@ -33,6 +33,17 @@ export function Opener({ label, name, look, onlyReads = false, children }: Opene
   )
 }
 
+export function isDialogOpen(): boolean {
+  return document.querySelector('dialog[open]') !== null
+}
+
+/** Keeps what somebody else has deleted while a dialog is open, which would vanish with its text. */
+export function useKeptForDialog<Item>(item: Item | undefined): Item | undefined {
+  const kept = useRef(item)
+  if (item !== undefined || !isDialogOpen()) kept.current = item
+  return kept.current
+}
+
 const TYPED_FIELDS = 'textarea, input:not([type=checkbox], [type=radio])'
 
 interface DialogProps extends Closing {

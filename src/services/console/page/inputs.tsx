@@ -142,9 +142,11 @@ export function Committed({ label, kind, state: [value, set] }: CommittedProps) 
   useEffect(() => setDraft(value), [value])
   // A field for a time or a number fires a change event for each key, which must wait too.
   const isTyping = useRef(false)
+  // The field also loses the focus when the visitor has gone to another page.
+  const place = location.hash
   const commit = ({ value: text, validity }: HTMLInputElement) => {
     isTyping.current = false
-    if (text !== value && !validity.badInput) set(text)
+    if (text !== value && !validity.badInput && location.hash === place) set(text)
   }
   return (
     <input

@@ -133,7 +133,7 @@ describe.each([
 
   it('says that lists lack what the user may not see', async () => {
     await commitOffsets(admin, { groupId: 'foreign' }, [{ topic: 'mine', partition: 0, offset: 0 }])
-    for (const list of ['topics', 'groups', 'overview']) {
+    for (const list of ['topics', 'groups', 'overview', 'cluster']) {
       const hiddenFrom = async (user: string) =>
         (await visitorOf(url(), basic(user)).open(list)).headers.get(HIDDEN_HEADER)
       expect(await hiddenFrom('ann')).toMatch('on which you lack DESCRIBE are hidden')

@@ -99,6 +99,16 @@ describe('the value of a filter', () => {
     expect(await found('totals', { field: 'total', is: 'gt', value })).toMatch(/^400 total cannot/)
   })
 
+  it('orders dates beside a stray 0, and needs to be there', async () => {
+    const whens = ['2030-02-01', 0, '2030-03-01']
+    await broker.produce(
+      'mixed',
+      whens.map((when) => ({ value: { when } })),
+    )
+    expect(await found('mixed', { field: 'when', is: 'gt', value: '2030-02-15' })).toEqual([2])
+    expect(await found('mixed', { field: 'when', is: 'gt', value: '' })).toMatch(/^400 when needs/)
+  })
+
   it('stays a text for a field with texts', async () => {
     expect(await found('totals', { field: 'day', is: 'gt', value: '2030-01-03 ' })).toEqual([3, 4])
     expect(await found('totals', { field: 'label', value: '1,000' })).toEqual([0])

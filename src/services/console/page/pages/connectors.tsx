@@ -2,7 +2,7 @@ import type { ConnectorData } from '../../../connect/rest/data.ts'
 import { phaseText, stateOf } from '../../../connect/rest/progress-text.ts'
 import type { State } from '../../../connect/runtime/states.ts'
 import { Confirm } from '../confirm.tsx'
-import { Opener } from '../dialog.tsx'
+import { Opener, useKeptForDialog } from '../dialog.tsx'
 import { CreateConnector, EditConnector } from '../forms/connector.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Table, WhenLoaded } from '../parts.tsx'
@@ -22,7 +22,7 @@ const TAG_CLASSES: Readonly<Record<State, string>> = {
 
 export function Page({ parts: [name] }: PageAddress) {
   const loaded = useView<readonly ConnectorData[]>('connectors')
-  const found = loaded.data?.find(({ status }) => status.name === name)
+  const found = useKeptForDialog(loaded.data?.find(({ status }) => status.name === name))
   return (
     <>
       <Heading title={name ?? 'Connectors'}>

@@ -1,6 +1,6 @@
 import type { QueryData, QueryOutcome } from '../../../sql/data.ts'
 import { Confirm } from '../confirm.tsx'
-import { Opener } from '../dialog.tsx'
+import { Opener, useKeptForDialog } from '../dialog.tsx'
 import { CreateQuery, EditQuery } from '../forms/query.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Table, WhenLoaded } from '../parts.tsx'
@@ -72,10 +72,11 @@ export function CreateQueryButton(props: { readonly script?: string }) {
 }
 
 export function Query({ name }: { readonly name: string }) {
+  const loaded = useView<readonly QueryData[]>('queries')
+  const query = useKeptForDialog(loaded.data?.find((each) => each.name === name))
   return (
-    <WhenLoaded loaded={useView<readonly QueryData[]>('queries')}>
-      {(queries) => {
-        const query = queries.find((each) => each.name === name)
+    <WhenLoaded loaded={loaded}>
+      {() => {
         if (query === undefined) return <p class="empty">There is no query “{name}”.</p>
         return <Details query={query} />
       }}

@@ -1,12 +1,9 @@
 import { useCallback, useEffect, useRef } from 'preact/hooks'
+import { isDialogOpen } from '../dialog.tsx'
 
 /** For this long after a move or a key, the visitor counts as aiming at a record or a button. */
 const AIMING_MS = 1_500
 const EVENTS = ['pointermove', 'pointerdown', 'pointerup', 'pointercancel', 'keydown'] as const
-
-export function isDialogOpen(): boolean {
-  return document.querySelector('dialog[open]') !== null
-}
 
 /**
  * Returns a test of whether the list of records must hold still. A browser drops a click if the

@@ -164,7 +164,8 @@ function SearchProgress({ reading: { records, last, isReading, stop } }: Reading
 
 /** What is below the records: why there are none, or the button to go on. */
 function Rest({ reading, isSearch }: ReadingProps & { readonly isSearch: boolean }) {
-  const { records, unreadable, gaps, last, isReading, readOn } = reading
+  const { records, unreadable, gaps, problem, last, isReading, readOn } = reading
+  const more = isSearch ? 'Search on' : 'More'
   if (isReading && records.length === 0)
     return isSearch ? null : <p class="empty late">Reading …</p>
   if (last?.isComplete) {
@@ -176,7 +177,7 @@ function Rest({ reading, isSearch }: ReadingProps & { readonly isSearch: boolean
   return (
     <div class="pager">
       <button type="button" aria-disabled={isReading} onClick={() => isReading || readOn()}>
-        {isReading ? 'Reading …' : isSearch ? 'Search on' : last ? 'More' : 'Try again'}
+        {isReading ? 'Reading …' : problem === undefined ? more : 'Try again'}
       </button>
     </div>
   )

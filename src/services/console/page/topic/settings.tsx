@@ -105,7 +105,7 @@ function Configure({ topic, setting, close }: ConfigureProps) {
             </strong>
             .
           </p>
-          {DELETES_RECORDS.test(name) && (
+          {DELETES_RECORDS.test(name) && plan.value !== '-1' && (
             <p class="warning">Records that the topic then need not keep are deleted for good.</p>
           )}
         </>
