@@ -87,7 +87,7 @@ async function cellsInCalc(file: string): Promise<string[][]> {
 
 await check('consume', 'LibreOffice opens an export with its texts intact', async () => {
   const texts = [...PLAIN, ...MARKED]
-  await broker.createTopics([{ name: 'texts', partitions: 1 }])
+  await broker.createTopics([{ name: 'texts', partitions: 1, configs: { 'retention.ms': -1 } }])
   await broker.produce(
     'texts',
     texts.map((text) => ({

@@ -25,7 +25,7 @@ async function scene(
   [topic, records, place = '']: readonly [string, readonly { value: string }[], string?],
   act: (page: Page) => Promise<void>,
 ): Promise<void> {
-  await broker.createTopics([{ name: topic, partitions: 1 }])
+  await broker.createTopics([{ name: topic, partitions: 1, configs: { 'retention.ms': -1 } }])
   if (records.length > 0) await broker.produce(topic, records)
   const url = `${broker.consoleUrl}/#/topics/${topic}${place}`
   await check(area, test, () => visiting(browser, url, act, { timezoneId: 'Europe/Vienna' }))

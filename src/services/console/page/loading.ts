@@ -20,6 +20,7 @@ const REST_FACTOR = 30
 const MAX_REST_MS = 15_000
 const NO_LOGIN = 'You are not logged in any more. Reload the page to log in.'
 const changes = new EventTarget()
+let hasEnded = false
 
 /**
  * Loads a view now, again every few seconds while somebody is looking, and after each change. The
@@ -90,7 +91,13 @@ export async function request<Data>(path: string, options: RequestInit = {}): Pr
   return (await answerTo<Data>(path, options)).data
 }
 
+/** After a logout, any request would make the browser ask for a password. */
+export function endRequests(): void {
+  hasEnded = true
+}
+
 async function answerTo<Data>(path: string, options: RequestInit) {
+  if (hasEnded) throw new Problem(NO_LOGIN)
   let answer: [Response, unknown]
   try {
     const response = await fetch(apiUrl(path), options)

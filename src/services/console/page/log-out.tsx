@@ -1,4 +1,5 @@
 import { LOGGED_OUT } from '../data.ts'
+import { endRequests } from './loading.ts'
 
 export function LogOut() {
   return (
@@ -13,6 +14,7 @@ export function LogOut() {
  * opens nothing but the page `logout`. Unlike `fetch`, `XMLHttpRequest` can hand a login to it.
  */
 function logOut(): void {
+  endRequests()
   const url = new URL('logout', location.origin + location.pathname)
   const request = new XMLHttpRequest()
   request.open('GET', url, true, LOGGED_OUT.user, LOGGED_OUT.password)
