@@ -214,3 +214,38 @@ it('a new consumer of a few records does not wait for memory that stalled reader
   expect(responses[0].partitions[0].records).toHaveLength(1)
   expect(replicas.fetchMemory.isAwaited).toBe(true)
 })
+
+it.each([4, 11])(
+  'a new consumer reads a backlog while stalled readers of version %i keep their connections',
+  { tags: 'system' },
+  async (version) => {
+    const node = await start(256)
+    await node.create('t', 1)
+    await node.produce('t', batchOf(900_000))
+    const { replicas, config } = node.broker.context
+    const { fetchMemory } = replicas
+    // The kernel would take these responses, so what the first stalled readers hold is set here.
+    const heldBytes = 0.45 * config.memory.maxUnreadBytes
+    fetchMemory.unsentBytes = heldBytes
+    for (const _ of range(20)) {
+      const stalled = await RawClient.connect(node.broker.port)
+      onTestFinished(() => stalled.destroy())
+      stalled.socket.pause()
+      stalled.send(requestFrame('Fetch', version, 0, fetchOf('t')))
+    }
+    await expect.poll(() => fetchMemory.isAwaited).toBe(true)
+    const read = async () => {
+      const { responses } = await node.client.send('Fetch', 11, {
+        ...fetchOf('t'),
+        maxWaitMs: 60_000,
+      })
+      return responses[0].partitions[0]
+    }
+    const first = await read()
+    expect(first).toMatchObject({ errorCode: ErrorCode.NONE, highWatermark: 1 })
+    expect(Buffer.concat(first.records as Buffer[])).toHaveLength(0)
+    expect(fetchMemory.usedBytes + fetchMemory.unsentBytes).toBe(heldBytes)
+    expect((await read()).records![0].length).toBeGreaterThan(900_000)
+    expect(node.log()).not.toContain('answers are not read')
+  },
+)

@@ -35,6 +35,8 @@ interface TopicFetched {
 const READ_COMMITTED = 1
 /** The kernel takes a few large responses for a client that reads none. */
 const FETCHES_OF_KNOWN_READER = 12
+/** kafka-go stops at version 10, and takes a response without the expected records for an error. */
+const FIRST_VERSION_THAT_MAY_BE_EMPTY = 11
 const NONE_REFUSED: readonly PartitionFetch[] = []
 
 /** Before this version, records are legacy messages: magic 0, or magic 1 in v2 and v3. */
@@ -95,6 +97,7 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
   }
   const refusals = refused.map((target) => refusal(target, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
   const targets = follower === undefined ? withoutMissing(context, allowed, refusals) : allowed
+  const isService = claimsToBeService(context.caller)
   const reading = new Fetch(context.broker.replicas, context.broker.clock, targets, {
     maxWaitMs: follower === undefined ? waitMsOf(context, request.maxWaitMs) : request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),
@@ -106,6 +109,8 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     // A fetch that may read none of its partitions is answered at once.
     session: refusals.length === fetchContext.session?.size ? undefined : fetchContext.session,
     isKnownReader: context.caller.fetchCount > FETCHES_OF_KNOWN_READER,
+    isFirstFetch: context.caller.fetchCount === 1 && !isService,
+    mayBeEmpty: context.apiVersion >= FIRST_VERSION_THAT_MAY_BE_EMPTY && !isService,
     knowsOfDamage: knowsOfDamage(context),
     sendsFiles: context.caller.sendsFiles,
     cutsLastBatch: follower === undefined && !departsFor(context, 'whole batches'),

@@ -9,10 +9,15 @@ const RESERVED_BYTES = 1024 * 1024
 /** A fetch is small if its partition has no more than this left to read. */
 export const SMALL_BYTES = 64 * 1024
 
+/** After this wait, a client must ask again to show that it has not stalled meanwhile. */
+const STALE_MS = 1_000
+/** Memory counts as awaited for this long after a fetch was sent away, which spans a sweep. */
+const SENT_AWAY_MS = 2_000
+
 const KEY = 'ottla.fetch.memory.max.bytes'
 
-/** A reader is known once it has taken many responses. */
-export type FetchKind = 'small' | 'of a new reader' | 'of a known reader'
+/** A reader is new after the first fetch of its connection, and known after many. */
+export type FetchKind = 'small' | 'first' | 'of a new reader' | 'of a known reader'
 
 interface Line {
   /** Its fetches wait while this much memory is in use. */
@@ -35,6 +40,7 @@ export class FetchMemory {
    */
   readonly #lines: Readonly<Record<FetchKind, Line>>
   #waitingCount = 0
+  #awaitedUntilMs = -Infinity
   #isAdmitting = false
   #usedBytes = 0
   #unsentBytes = 0
@@ -50,6 +56,7 @@ export class FetchMemory {
     })
     this.#lines = {
       small: lineAt(1, SMALL_BYTES),
+      first: lineAt(3 / 8, RESERVED_BYTES),
       'of a new reader': lineAt(5 / 8, RESERVED_BYTES),
       'of a known reader': lineAt(7 / 8, RESERVED_BYTES),
     }
@@ -80,7 +87,12 @@ export class FetchMemory {
   }
 
   get isAwaited(): boolean {
-    return this.#waitingCount > 0
+    return this.#waitingCount > 0 || this.#clock.monotonicMs() < this.#awaitedUntilMs
+  }
+
+  /** As `isFull`, but the first fetch of a connection stops earlier: its client may never read. */
+  isFullFor(isFirst = false): boolean {
+    return this.isFull || (isFirst && !this.#hasRoom(this.#lines.first))
   }
 
   #hasRoom({ fromBytes }: Line): boolean {
@@ -89,9 +101,15 @@ export class FetchMemory {
 
   /**
    * Must precede the first read into memory for a client, which gets a whole batch whatever the
-   * limit. Returns a promise if the fetch has to wait for its turn.
+   * limit. Returns a promise if the fetch has to wait for its turn. That resolves to false if the
+   * fetch is sent away without records, which happens only with `mayBeEmpty`. A client that reads
+   * then asks again at once, and one that has stalled takes no memory.
    */
-  reserveFor(fetch: { heldBytes: number }, kind: FetchKind): Promise<void> | undefined {
+  reserveFor(
+    fetch: { heldBytes: number },
+    kind: FetchKind,
+    mayBeEmpty = false,
+  ): Promise<boolean> | undefined {
     const line = this.#lines[kind]
     if (fetch.heldBytes > 0 || (!this.isFull && this.#hasRoom(line))) return undefined
     const reserve = () => {
@@ -99,8 +117,19 @@ export class FetchMemory {
       this.take(line.reservedBytes)
     }
     if (this.#hasRoom(line) && line.waiting.length === 0) return void reserve()
+    const sinceMs = this.#clock.monotonicMs()
+    if (mayBeEmpty && kind === 'first') {
+      this.#awaitedUntilMs = sinceMs + SENT_AWAY_MS
+      return Promise.resolve(false)
+    }
     this.#waitingCount++
-    return new Promise((resolve) => line.waiting.push(() => resolve(reserve())))
+    return new Promise((resolve) =>
+      line.waiting.push(() => {
+        const isStale = mayBeEmpty && this.#clock.monotonicMs() - sinceMs >= STALE_MS
+        if (!isStale) reserve()
+        resolve(!isStale)
+      }),
+    )
   }
 
   take(bytes: number): void {
@@ -114,7 +143,7 @@ export class FetchMemory {
 
   /** Waits for the end of the turn, by which completed responses are counted as unsent. */
   #admitLater(): void {
-    if (this.#isAdmitting || !this.isAwaited) return
+    if (this.#isAdmitting || this.#waitingCount === 0) return
     this.#isAdmitting = true
     this.#clock.endOfTick(() => this.#admit())
   }

@@ -31,6 +31,10 @@ export interface SessionFetch {
 export interface FetchOptions {
   /** True if the connection has taken many responses, which one that never reads cannot. */
   readonly isKnownReader?: boolean
+  /** True if the connection has not fetched before, so nothing shows that its client reads. */
+  readonly isFirstFetch?: boolean
+  /** True if the client simply asks again after a response that lacks the records it could have. */
+  readonly mayBeEmpty?: boolean
   /**
    * True if the consumer has been told of a damaged batch, so that another such error does not end
    * the wait. On Kafka it would have the batch, and Java's consumer would not ask again.

@@ -96,6 +96,8 @@ export class FetchResponseBuilder {
   #hasTurn = false
   /** Bytes counted in the memory limit that all fetches share. */
   heldBytes = 0
+  /** True once the fetch was refused memory. It then waits for no further partition. */
+  isSentAway = false
   /**
    * True if this round was cut short because all fetches together held too much memory: there may
    * be more to read.
@@ -198,9 +200,16 @@ export class FetchResponseBuilder {
    * memory. Followers are exempt: they are few, and must keep up whatever clients fetch.
    */
   mustGiveWay(): boolean {
-    if (this.options.follower !== undefined || !this.directory.fetchMemory.isFull) return false
+    const { follower, isFirstFetch } = this.options
+    if (follower !== undefined || !this.directory.fetchMemory.isFullFor(isFirstFetch)) return false
     this.#gaveWay = true
     return true
+  }
+
+  /** Ends the fetch after this round, in which it reads no records, since it got no memory. */
+  sendAway(): void {
+    this.isSentAway = true
+    this.#urgent = true
   }
 
   /** Stops counting this response in the memory of fetches, once it is complete or discarded. */

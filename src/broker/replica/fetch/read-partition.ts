@@ -150,7 +150,7 @@ function readRecords(
   const { maxBytes, messages } = fetch.options
   const allowedBytes =
     hasSome && fetch.mustGiveWay() ? Math.min(maxBytes, MAX_BYTES_WHEN_MEMORY_FULL) : maxBytes
-  const isFull = fetch.bytes >= allowedBytes && fetch.bytes > 0
+  const isFull = fetch.isSentAway || (fetch.bytes >= allowedBytes && fetch.bytes > 0)
   if (!hasSome && target.isHeldUp && partition.log.damage.some(({ to }) => to > upTo)) {
     // The log is damaged, and may have lost the marker of the transaction that blocks this read.
     fetch.addError(target, ErrorCode.CORRUPT_MESSAGE)
@@ -191,8 +191,11 @@ function waitForMemory(
 ): Promise<void> | undefined {
   if (fetch.options.follower !== undefined) return undefined
   return fetch.directory.fetchMemory
-    .reserveFor(fetch, kindOf(fetch, target, partition))
-    ?.then(() => readPartition(fetch, target))
+    .reserveFor(fetch, kindOf(fetch, target, partition), fetch.options.mayBeEmpty)
+    ?.then((hasRoom) => {
+      if (!hasRoom) fetch.sendAway()
+      return readPartition(fetch, target)
+    })
 }
 
 function kindOf(
@@ -201,10 +204,11 @@ function kindOf(
   { log }: Partition,
 ): FetchKind {
   // The size is looked up only if the fetch may have to wait.
-  const mayWait = heldBytes === 0 && directory.fetchMemory.isFull
+  const mayWait = heldBytes === 0 && directory.fetchMemory.isFullFor(options.isFirstFetch)
   const isSentAsStored = options.messages === undefined && fetchOffset >= log.localLogStartOffset
   if (mayWait && isSentAsStored && !log.lookups.mayHaveMoreThan(SMALL_BYTES, fetchOffset))
     return 'small'
+  if (options.isFirstFetch) return 'first'
   return options.isKnownReader ? 'of a known reader' : 'of a new reader'
 }
 

@@ -229,7 +229,10 @@ describe('Fetch', () => {
       const world = await World.with({ a: 1 })
       const batch = batchOf(['x'.repeat(50_000)])
       await world.append('a', 0, ...[1, 2, 3, 4].map(() => Buffer.from(batch)))
-      const exchange = async () => bytesIn(await send(world.call(11), request([{}])))
+      // The first fetch of a connection would get no records at all.
+      const call = world.call(11)
+      call.caller.fetchCount = 1
+      const exchange = async () => bytesIn(await send(call, request([{}])))
       world.replicas.fetchMemory.unsentBytes = 256 * 1024 * 1024
       expect(await exchange()).toEqual([batch.length])
       world.replicas.fetchMemory.unsentBytes = 0

@@ -2,11 +2,13 @@ import { expect, it, vi } from 'vitest'
 import { ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../../../src/base/big-buffers.ts'
 import { Fetch } from '../../../../src/broker/replica/fetch/fetch.ts'
+import { FetchMemory } from '../../../../src/broker/replica/fetch/fetch-memory.ts'
 import { PartitionFetch } from '../../../../src/broker/replica/fetch/partition-fetch.ts'
 import { ACKS_ALL, ACKS_NONE } from '../../../../src/broker/replica/partition.ts'
 import { AppendRequest } from '../../../../src/broker/replica/produce/append-request.ts'
+import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
-import { turns } from '../../manual-clock.ts'
+import { ManualClock, turns } from '../../manual-clock.ts'
 import { HeldDisk } from '../log/held-disk.ts'
 import { batchOf, World } from './world.ts'
 
@@ -167,6 +169,21 @@ it('a new reader of a backlog does not wait for all the fetches before it', asyn
   fetchMemory.unsentBytes = (5 / 8) * world.config.memory.maxUnreadBytes - 1.5 * 1024 * 1024
   await Promise.all(fetches)
   expect(answered.slice(0, 2)).toEqual([0, 19])
+})
+
+it('a fetch that has waited for a second gets no memory, since its client may have stalled', async () => {
+  const clock = new ManualClock()
+  const fetchMemory = new FetchMemory(BrokerConfig.of({}), clock)
+  fetchMemory.unsentBytes = 2 ** 30
+  const wait = (mayBeEmpty: boolean) =>
+    fetchMemory.reserveFor({ heldBytes: 0 }, 'of a known reader', mayBeEmpty)
+  const early = [wait(true), wait(false)]
+  clock.advance(1_000)
+  const late = wait(true)
+  fetchMemory.unsentBytes = 0
+  await turns()
+  expect(await Promise.all([...early, late])).toEqual([false, true, true])
+  expect(fetchMemory.usedBytes).toBe(2 * 1024 * 1024)
 })
 
 it('releases the memory of an abandoned response once, even if the list of aborted transactions fails', async () => {
