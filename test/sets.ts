@@ -33,7 +33,7 @@ export const SETS = {
     'test/{access,fuzz}/**/*.test.ts',
     'test/hostile/!(fuzz).test.ts',
     'test/repository/sets.test.ts',
-    'test/sim/{full-disk,handover,idle,slow-nodes}.test.ts',
+    'test/sim/{frozen-leader,full-disk,handover,idle,slow-nodes}.test.ts',
     ...Object.entries({
       broker: 'roles',
       'broker/api': 'authorization,checked-batches,response-sizes',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { needsJustFenced } from '../../src/broker/api/just-fenced.ts'
+import { isPlatformatic } from '../../src/broker/api/platformatic.ts'
 import { Client } from './client.ts'
 import { controllerOf, Machines, threeNodes } from './machines.ts'
 
@@ -64,6 +64,6 @@ it('lists a dead node to Platformatic for as long as Kafka would, and to nobody 
   await run.stop(2)
   await run.pass(100)
   expect(await listedIn(12)).toBe(2)
-  const needs = (name: string) => needsJustFenced({ apiVersionsVersion: 3, software: { name } }, 12)
+  const needs = (name: string) => isPlatformatic({ apiVersionsVersion: 3, software: { name } }, 12)
   expect(['platformatic-kafka', 'apache-kafka-java'].map(needs)).toEqual([true, false])
 })

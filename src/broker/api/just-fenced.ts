@@ -1,8 +1,8 @@
-// Knows which brokers died a moment ago, for the one client that must still see them. A broker that
-// stops cleanly has told its members.
+// Knows which brokers died a moment ago. @platformatic/kafka must still see them: it looks for a new
+// coordinator when the old one refuses a connection, but never once that broker is unlisted. A broker
+// that stops cleanly has told its members.
 import type { Clock } from '../../env/env.ts'
 import type { MetadataView } from '../metadata/image.ts'
-import { METADATA_OF_KAFKAJS } from './kafkajs/is-kafkajs.ts'
 
 /** Kafka lists a dead broker until its session ends, which takes this long by default. */
 const LISTED_MS = 9_000
@@ -29,17 +29,4 @@ export class JustFenced {
     const sinceMs = this.#clock.monotonicMs() - LISTED_MS
     return [...this.#fencedAtMs].flatMap(([id, atMs]) => (atMs > sinceMs ? [id] : []))
   }
-}
-
-/**
- * Reports whether a Metadata request comes from @platformatic/kafka. It looks for a new coordinator
- * when the old one refuses a connection, but never once that broker is unlisted. Like kafkajs, it
- * asks for versions only on its first connection.
- */
-export function needsJustFenced(
-  caller: { software?: { readonly name: string }; apiVersionsVersion?: number },
-  metadataVersion: number,
-): boolean {
-  if (caller.apiVersionsVersion === undefined) return metadataVersion > METADATA_OF_KAFKAJS
-  return caller.software?.name === 'platformatic-kafka'
 }

@@ -17,8 +17,8 @@ import {
 import { controllerForClients, reachableBrokers } from '../broker-endpoints.ts'
 import { departsFor } from '../departs-for.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
-import { needsJustFenced } from '../just-fenced.ts'
 import { type TopicDraft, topicDescriber, viewOf } from '../metadata-topics.ts'
+import { isPlatformatic } from '../platformatic.ts'
 import { presumesLeaders, withPresumedLeaders } from '../presumed-leaders.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { unknownTopicError } from '../topic-description.ts'
@@ -185,7 +185,7 @@ function clusterOperations({ apiVersion }: RequestContext, request: MetadataRequ
 
 /** This broker is among them: librdkafka drops unlisted brokers, and may keep none. */
 function listedIfFenced({ broker, caller, apiVersion }: RequestContext): number[] {
-  const others = needsJustFenced(caller, apiVersion) ? broker.justFenced?.brokerIds : undefined
+  const others = isPlatformatic(caller, apiVersion) ? broker.justFenced?.brokerIds : undefined
   return [broker.brokerId, ...(others ?? [])]
 }
 

@@ -146,7 +146,7 @@ describe('Protobuf without message indexes', () => {
     ['1203746561', { item: 'tea' }],
     ['', {}],
   ])('%j is the first message', (data, value) => {
-    expect(JSON.parse(shop.toJson(hex(data)))).toEqual(value)
+    expect(JSON.parse(shop.toJson(hex(data), 'sparse'))).toEqual(value)
     expect(mismatchOf(shop, hex(data))).toBeUndefined()
     expect(shop.recordNameOf(hex(data))).toBe('shop.Order')
   })
