@@ -93,7 +93,7 @@ describe.each(['.', '..', '~..', '...', 'a/../b', '%2e%2e', '100%', 'a?b#c\\d'])
   },
 )
 
-describe('the group of a running service', { tags: 'system' }, () => {
+describe('the group of a running service', () => {
   it('is neither reset nor deleted for a sink, until that is paused', async () => {
     const name = 'to/lake 100%'
     const [groupId, connector] = [`connect-${name}`, `connectors/${segmentOf(name)}`]

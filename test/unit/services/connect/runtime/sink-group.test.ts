@@ -162,7 +162,7 @@ it('does not overwrite a reset that was made while it was out of its group', asy
   expect([target.rows, await offsetOf('removed')]).toEqual([['a', 'b'], 0])
 })
 
-it('starts again for such a reset without a new record', { tags: 'system' }, async () => {
+it('starts again for such a reset without a new record', async () => {
   await broker.produce('idle', ['a'])
   const { result } = new Target('idle').run()
   await expect.poll(() => offsetOf('idle')).toBe(1)
