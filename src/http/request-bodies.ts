@@ -33,33 +33,29 @@ export class RequestBodies {
     use: (body: Buffer) => Value | Promise<Value>,
   ): Promise<Value> {
     const isZipped = isGzip(request.header('content-encoding'))
-    const { remoteAddress } = request
+    const claim = this.#room.claimFor(request.remoteAddress)
     let client: string | undefined
     let heldBytes = 0
     const hold = (bytes: number) => {
-      if (bytes <= Math.max(SMALL_BODY_BYTES, heldBytes)) return
+      if (bytes <= Math.max(SMALL_BODY_BYTES, heldBytes)) return undefined
       client ??= clientName(user, request)
-      this.#room.check(remoteAddress, bytes, heldBytes)
       if (!this.#shares.take(client, bytes - heldBytes)) {
         const reason = 'too many large requests are in progress; try again later'
         throw new HttpError(503, reason, { 'retry-after': '1' })
       }
-      this.#room.count(remoteAddress, bytes - heldBytes)
       heldBytes = bytes
+      return claim.grow(bytes)
     }
-    const announced = Number(request.header('content-length'))
-    if (announced <= this.#maxBytes) this.#room.check(remoteAddress, announced)
     try {
+      await claim.announce(Number(request.header('content-length')), this.#maxBytes)
       const body = await readBody(request, this.#maxBytes, hold)
       if (!isZipped) return await use(body)
       const unpacked = await this.#gunzip.unpack(body, clientName(user, request))
-      hold(body.length + unpacked.length)
+      await hold(body.length + unpacked.length)
       return await use(unpacked)
     } finally {
-      if (client !== undefined) {
-        this.#shares.release(client, heldBytes)
-        this.#room.count(remoteAddress, -heldBytes)
-      }
+      if (client !== undefined) this.#shares.release(client, heldBytes)
+      claim.release()
     }
   }
 }

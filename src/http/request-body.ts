@@ -7,12 +7,12 @@ const MAX_BODY_BYTES = 1024 * 1024
 
 /**
  * Resolves to the whole body. Rejects with `HttpError` if it is too large or incomplete. `arrived`
- * is told the size so far, and may throw.
+ * is told the size so far. It may throw, or hold up the reading with a promise.
  */
 export async function readBody(
   request: HttpRequest,
   maxBytes = MAX_BODY_BYTES,
-  arrived?: (bytes: number) => void,
+  arrived?: (bytes: number) => Promise<void> | undefined,
 ): Promise<Buffer> {
   const tooLarge = () => new HttpError(413, `a body has at most ${maxBytes} bytes`)
   const announced = Number(request.header('content-length'))
@@ -24,7 +24,8 @@ export async function readBody(
     for await (const chunk of request.body) {
       const end = bytes + chunk.length
       if (end > maxBytes) throw tooLarge()
-      arrived?.(end)
+      const waiting = arrived?.(end)
+      if (waiting !== undefined) await waiting
       // Most bodies come in one chunk. Returning it saves a copy, and the wait for the stream's
       // end.
       if (chunk.length === announced) return chunk

@@ -36,7 +36,7 @@ export const start: StartService = async (context) => {
   const security = hidingSecretTopics(context.security)
   const client = context.client('ottla-http')
   const bodies = new RequestBodies(
-    BodyRoom.of(config.memory),
+    BodyRoom.of(config.memory, client.world.clock),
     config.get('ottla.http.max.body.bytes'),
   )
   const gateway: Gateway = { context, client, security, bodies, publisher: new Publisher(client) }

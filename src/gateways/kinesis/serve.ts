@@ -27,7 +27,7 @@ export function serve(
   const { random, logger } = gateway.context.env
   const byName = new Map(Object.entries(operations))
   const bodies = new BodyMemory()
-  const room = BodyRoom.of(gateway.context.config.memory)
+  const room = BodyRoom.of(gateway.context.config.memory, client.world.clock)
   const nextRequestId = requestIds(random.bytes(10))
 
   const run = async (request: HttpRequest, operation: Operation, encoding: Encoding) => {

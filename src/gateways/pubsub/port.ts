@@ -42,9 +42,9 @@ export function openPubSubPort(
 ): Promise<HttpPort> {
   const calls = new Calls({ clock, logger: env.logger }, security)
   const grpc = new GrpcServer(methods, calls, clock)
+  const room = BodyRoom.of(config.memory, clock)
   const rest = once(
-    async () =>
-      new (await import('./rest/server.ts')).RestServer(methods, calls, BodyRoom.of(config.memory)),
+    async () => new (await import('./rest/server.ts')).RestServer(methods, calls, room),
   )
   const serve: Handler = async (request) =>
     isGrpc(request) ? grpc.serve(request) : (await rest()).serve(request)

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { type ClientRequest, request } from 'node:http'
+import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { expect, it, onTestFinished } from 'vitest'
 import { startBroker } from '../../../src/embed/index.ts'
@@ -39,29 +39,35 @@ async function startGateways() {
   ]
 }
 
-it('a body that cannot fit a small node is refused before it is sent', async () => {
-  for (const begin of await startGateways()) {
-    expect(await begin(9_000_000).answer()).toMatch(/^4\d\d .*ottla.memory.bytes of 128 MiB/s)
-  }
+it.each([9_000_000, 20_000_000])(
+  'a body of %d bytes is refused by a small node before it is sent',
+  async (bytes) => {
+    for (const begin of await startGateways()) {
+      const bound = /^4\d\d .*at most 3\d{6} bytes within ottla.memory.bytes of 128 MiB/s
+      expect(await begin(bytes).answer()).toMatch(bound)
+    }
+  },
+)
+
+it('a small node reads four bodies of 0.9 MB for each gateway, which come at once', async () => {
+  const answers = (await startGateways()).flatMap((begin) =>
+    Array.from({ length: 4 }, () => begin(900_000, 900_000).answer()),
+  )
+  for (const answer of await Promise.all(answers)) expect(answer).toMatch(/^(200|400|404) /)
 })
 
-it('the gateways share the room for bodies, and get it back when a client leaves', async () => {
+it('the gateways share the room for bodies, and get it back when a client leaves', {
+  tags: 'system',
+}, async () => {
   const gateways = await startGateways()
   for (const [index, begin] of gateways.entries()) {
     const other = gateways[(index + 1) % gateways.length]
     const answerTo = (bytes: number) => other(bytes, bytes).answer().catch(String)
-    let post: ClientRequest | undefined
-    const answerBesideLargeBody = () => {
-      // The large body may itself be refused, if it grows while the other one is in progress.
-      post ??= begin(2_000_000, 1_900_000).post.once('response', (response) => {
-        response.destroy()
-        post = undefined
-      })
-      return answerTo(100_000)
-    }
-    await expect.poll(answerBesideLargeBody).toMatch(/^503 .*ottla.memory.bytes of 128 MiB/s)
+    const { post } = begin(3_100_000)
+    await expect.poll(() => answerTo(100_000)).toMatch(/^503 .*ottla.memory.bytes of 128 MiB/s)
     expect(await answerTo(1_000)).not.toMatch(/^503/)
-    post?.destroy()
-    await expect.poll(() => answerTo(100_000)).toMatch(/^[24]\d\d /)
+    const waiting = answerTo(100_000)
+    post.destroy()
+    expect(await waiting).toMatch(/^[24]\d\d /)
   }
 })

@@ -8,6 +8,7 @@ import { BodyRoom } from '../../../src/http/body-room.ts'
 import { withoutSecurity } from '../../../src/http/listener-security.ts'
 import { RequestBodies } from '../../../src/http/request-bodies.ts'
 import { connected } from '../../connected.ts'
+import { ManualClock } from '../manual-clock.ts'
 import { eventOf, MODES, messageOf } from './cloud-events.ts'
 import { startGateway, type TestGateway } from './gateway.ts'
 import { expectDescribed } from './openapi.ts'
@@ -188,7 +189,8 @@ describe('bad input', () => {
 
 describe('large bodies', () => {
   it('have a limit for each client and for all, until they are done', async () => {
-    const bodies = new RequestBodies(BodyRoom.of(BrokerConfig.of({}).memory), 100_000, 400_000)
+    const room = BodyRoom.of(BrokerConfig.of({}).memory, new ManualClock())
+    const bodies = new RequestBodies(room, 100_000, 400_000)
     const user = (await withoutSecurity('').logIn({} as never))!
     const read = (remoteAddress: string, bytes: number, until?: Promise<void>) => {
       const request = { remoteAddress, header: () => undefined, body: [Buffer.alloc(bytes)] }

@@ -41,24 +41,15 @@ export class BodyMemory {
   /** Reads a body, which counts in `room` until the response is complete. */
   async read(request: HttpRequest, room: BodyRoom): Promise<Buffer> {
     const mayGrow = this.add(request)
-    const { remoteAddress } = request
-    let heldBytes = 0
+    const claim = room.claimFor(request.remoteAddress)
+    request.onClose(claim.release)
     const hold = (bytes: number) => {
-      if (bytes <= SMALL_BODY_BYTES) return
-      room.check(remoteAddress, bytes, heldBytes)
-      // This also fails once the request has closed, after which nothing would be released.
-      if (!mayGrow(bytes)) {
-        const message = 'Too many large requests are in progress. Try again later.'
-        throw new KinesisError('ServiceUnavailable', message, 503)
-      }
-      const isFirst = heldBytes === 0
-      room.count(remoteAddress, bytes - heldBytes)
-      heldBytes = bytes
-      if (isFirst) request.onClose(() => room.count(remoteAddress, -heldBytes))
+      if (mayGrow(bytes)) return claim.grow(bytes)
+      const message = 'Too many large requests are in progress. Try again later.'
+      throw new KinesisError('ServiceUnavailable', message, 503)
     }
-    const announced = Number(request.header('content-length'))
     try {
-      if (announced <= MAX_BODY_BYTES) room.check(remoteAddress, announced)
+      await claim.announce(Number(request.header('content-length')), MAX_BODY_BYTES)
       return await readBody(request, MAX_BODY_BYTES, hold)
     } catch (error) {
       if (!(error instanceof HttpError)) throw error
