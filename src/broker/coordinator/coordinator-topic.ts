@@ -95,6 +95,13 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
     return leaderId
   }
 
+  /** Returns a promise, for a brief wait, if the key's partition is loading and `waits` agrees. */
+  loadOf(key: string, waits: () => boolean): Promise<unknown> | undefined {
+    const partition = this.partitionOf(key)
+    if (!this.runtime.isLoading(partition) || !waits()) return undefined
+    return this.runtime.whenActive(partition, LOAD_WAIT_MS)
+  }
+
   /** Returns the key's partition. Throws NOT_COORDINATOR while the topic does not exist. */
   partitionOf(key: string): number {
     const topic = this.#current

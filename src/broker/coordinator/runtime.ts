@@ -147,6 +147,10 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
       .filter(({ partition }) => store.hasEnoughReplicas(partition))
   }
 
+  isLoading(partition: number): boolean {
+    return this.#shardStates.get(partition)?.context?.isActive === false
+  }
+
   /** Waits at most `timeoutMs` for the partition to be loaded. Resolves to true if it is. */
   async whenActive(partition: number, timeoutMs: number): Promise<boolean> {
     if (this.#shardStates.get(partition)?.context?.isActive) return true

@@ -36,8 +36,9 @@ import {
   MAX_INSTANCE_ID_BYTES,
   MAX_OFFSETS_PER_COMMIT,
   MAX_PROTOCOLS_PER_MEMBER,
+  MAX_WAITING_JOIN_BYTES,
 } from './limits.ts'
-import type { MemberProtocol } from './member.ts'
+import { bytesKept, type MemberProtocol, NO_BYTES, ownProtocols } from './member.ts'
 import type { CommittedTopic, TopicPartitionId } from './offsets/group-offsets.ts'
 import { type CommitRequest, chunksOf, type OffsetToCommit } from './offsets/offset-protocol.ts'
 import { ShareGroups } from './share/share-groups.ts'
@@ -115,12 +116,20 @@ export class GroupCoordinator {
 
   // Members
 
-  async join(request: JoinRequest): Promise<JoinResponse> {
+  /** A join of a usual size waits briefly for a partition that is loading, if `waits` agrees. */
+  async join(request: JoinRequest, waits?: () => boolean): Promise<JoinResponse> {
     requireGroupId(request.groupId)
     const refusal = this.#refuseJoin(request)
     if (refusal !== undefined) return refusedJoin(request.memberId, refusal)
     const distinct = { ...request, protocols: distinctProtocols(request.protocols) }
-    return this.#topic.run(request.groupId, (shard) => shard.join(distinct))
+    const mayWait = waits !== undefined && bytesKept(distinct, NO_BYTES) <= MAX_WAITING_JOIN_BYTES
+    const load = mayWait ? this.#topic.loadOf(request.groupId, waits) : undefined
+    if (load === undefined) return this.#topic.run(request.groupId, (shard) => shard.join(distinct))
+    return this.#joinAfter(load, { ...distinct, protocols: ownProtocols(distinct.protocols) })
+  }
+
+  #joinAfter(load: Promise<unknown>, request: JoinRequest): Promise<JoinResponse> {
+    return load.then(() => this.join(request))
   }
 
   #refuseJoin(request: JoinRequest): ErrorCode | undefined {

@@ -96,3 +96,6 @@ export const UNSUBSCRIBED_ACKNOWLEDGEMENT_MS = 10_000
  * no members to which that memory could be charged.
  */
 export const MAX_TOPICS_OF_EMPTY_GROUP = 10
+
+/** A larger JoinGroup does not wait for a coordinator's load, since no budget counts it meanwhile. */
+export const MAX_WAITING_JOIN_BYTES = 64 * 1024

@@ -16,7 +16,7 @@ export const joinGroup: Handler<'JoinGroup'> = (context, request) => {
   const { apiVersion, clientId, caller } = context
   const { groupId, memberId, groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = request
   noteSessionTimeout(context, sessionTimeoutMs)
-  const joining = context.broker.groups.join({
+  const join = {
     groupId,
     memberId,
     groupInstanceId,
@@ -33,7 +33,9 @@ export const joinGroup: Handler<'JoinGroup'> = (context, request) => {
     protocols: request.protocols,
     requireKnownMemberId: apiVersion >= 4,
     canSkipAssignment: apiVersion >= 9,
-  })
+  }
+  const waits = () => departsFor(context, 'coordinator look-up waits')
+  const joining = context.broker.groups.join(join, waits)
   return responseTo(context, { groupId, memberId, isStatic: groupInstanceId !== null }, joining)
 }
 

@@ -45,6 +45,39 @@ const joinRequest = {
   protocols: protocols('range'),
 }
 
+describe('a JoinGroup', () => {
+  async function joinWhileLoading(request = joinRequest) {
+    const world = await groupWorld()
+    world.store.holdingLoads = true
+    await world.failOver()
+    const answer = world.watch(joinGroup(world, 5, request))
+    await world.clock.settle()
+    return { world, answer }
+  }
+
+  it('waits for a coordinator that is loading', async () => {
+    const { world, answer } = await joinWhileLoading()
+    world.store.releaseLoads()
+    expect(await world.respond(answer)).toMatchObject({ errorCode: ErrorCode.MEMBER_ID_REQUIRED })
+  })
+
+  it('is told of a load that takes over 500 ms', async () => {
+    const { world, answer } = await joinWhileLoading()
+    await world.clock.advance(500)
+    world.store.releaseLoads()
+    const errorCode = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+    expect(await world.respond(answer)).toMatchObject({ errorCode })
+  })
+
+  it('of over 64 KiB is told of the load at once', async () => {
+    const protocols = [{ name: 'range', metadata: Buffer.alloc(70_000) }]
+    const { world, answer } = await joinWhileLoading({ ...joinRequest, protocols })
+    world.store.releaseLoads()
+    const errorCode = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+    expect(await world.respond(answer)).toMatchObject({ errorCode })
+  })
+})
+
 describe('FindCoordinator', () => {
   const here = { nodeId: BROKER_ID, ...advertised, errorCode: ErrorCode.NONE }
   const nowhere = { nodeId: -1, host: '', port: -1 }
