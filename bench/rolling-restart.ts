@@ -1,8 +1,8 @@
 /**
  * node bench/rolling-restart.ts [--rounds 3] [--only ottla|kafka]
- * Restarts three nodes one after the other, beside a producer and two consumers of each stock
+ * Restarts three nodes one after the other, beside a producer and six consumers of each stock
  * client, on Ottla and on Kafka in turns. Prints a table in Markdown: the counts are the sums of
- * all rounds, and the pause is the median of each round's longest.
+ * all rounds, and the pause is the median of the longest of each client in each round.
  */
 import { parseArgs } from 'node:util'
 import type { Row } from '../compat-tests/rolling/round.ts'
@@ -19,8 +19,14 @@ const { values: options } = parseArgs({
 const kinds = (['ottla', 'kafka'] as const).filter((kind) => kind === (options.only ?? kind))
 const rowsOf = new Map(kinds.map((kind) => [kind, [] as Row[]]))
 for (let round = 0; round < Number(options.rounds); round++) {
+  // Clients have timers of up to 5 s. Both brokers meet them at the same nine moments, which do not
+  // depend on how long a stop or a start takes.
+  const moments = [0, 1, 2].map((node) => ({
+    restMs: (3 * (round % 3) + node) * 550,
+    recordsMs: 500 + (3 * ((node + round) % 3) + (round % 3)) * 1_000,
+  }))
   for (const kind of round % 2 === 0 ? kinds : kinds.toReversed()) {
-    const rows = await rollingRestart(kind)
+    const rows = await rollingRestart(kind, { copies: 3, moments })
     for (const { errors, ...row } of rows) {
       const fields = { kind, round, ...row, errors: errors.length, texts: [...new Set(errors)] }
       process.stderr.write(`${JSON.stringify(fields)}\n`)

@@ -1,7 +1,8 @@
 // One rolling restart of three nodes, beside a producer, a busy consumer and a quiet consumer of
 // each stock client. Clients and brokers have their default timers.
 import { readFileSync } from 'node:fs'
-import { Kafka, logLevel } from 'kafkajs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Kafka, logLevel, type Producer } from 'kafkajs'
 import {
   type Client,
   CONSUMER_MODES,
@@ -24,6 +25,16 @@ export interface Row extends Figures {
   readonly role: (typeof ROLES)[number]
 }
 
+export interface RoundOptions {
+  /** The consumers of each client in each role. Each has its own group and its own row. */
+  readonly copies?: number
+  /**
+   * For each node: the rest before its signal, and the time from that to the quiet records. Without
+   * it, there is no rest, and the records come when the node has stopped.
+   */
+  readonly moments?: readonly { readonly restMs: number; readonly recordsMs: number }[]
+}
+
 const PARTITIONS = [0, 1, 2, 3, 4, 5]
 /** Three times the longest default interval between commits. */
 const COMMIT_MS = 15_000
@@ -40,6 +51,7 @@ const log = (line: string) => process.stderr.write(`${new Date().toISOString()} 
 class Supervised {
   readonly lives: StockConsumer[] = []
   readonly stalls: string[] = []
+  readonly client: Client
   readonly group: string
   readonly #start: () => StockConsumer
   #firstCounted = 0
@@ -47,8 +59,9 @@ class Supervised {
     if (this.lives.at(-1)?.error !== undefined) this.lives.push(this.#start())
   }, 100)
 
-  constructor(client: Client, topic: string, servers: string) {
-    this.group = `${topicOf(client)}-on-${topic}`
+  constructor(client: Client, topic: string, servers: string, copy: number) {
+    this.client = client
+    this.group = `${topicOf(client)}-on-${topic}-${copy}`
     this.#start = () => startConsumer(client, 'auto', servers, { group: this.group, topic })
     this.lives.push(this.#start())
   }
@@ -105,18 +118,31 @@ const areInSync = (cluster: ServerCluster) =>
       ),
   ).catch(() => false)
 
-/** Writes a record to each quiet partition, and waits until all have read and committed them. */
-async function nudge(cluster: ServerCluster, all: Supervised[], writtenAtMs: Map<string, number>) {
-  const messages = PARTITIONS.map((partition) => ({ partition, value: 'nudge' }))
-  const send = { topic: QUIET, messages }
-  const written = await connected(
+/** Writes a record to each quiet partition, and resolves to their offsets. */
+async function writeQuiet(cluster: ServerCluster, writtenAtMs: Map<string, number>) {
+  const offsets = new Map<number, number>()
+  // kafkajs may lose a part of a send for several partitions.
+  const write = async (producer: Producer, partition: number) => {
+    const [sent] = await producer.send({ topic: QUIET, messages: [{ partition, value: 'nudge' }] })
+    const offset = Number(sent!.baseOffset)
+    offsets.set(partition, offset)
+    writtenAtMs.set(placeOf({ partition, offset }), performance.now())
+  }
+  await connected(
     cluster,
     (kafka) => kafka.producer(),
-    (producer) => producer.send(send),
+    (producer) => Promise.all(PARTITIONS.map((partition) => write(producer, partition))),
   )
-  const offsets = new Map(written.map((each) => [each.partition, Number(each.baseOffset)]))
+  return offsets
+}
+
+/** Waits until all have read and committed the quiet records at these offsets. */
+async function awaitCommits(
+  cluster: ServerCluster,
+  all: readonly Supervised[],
+  offsets: ReadonlyMap<number, number>,
+) {
   const places = [...offsets].map(([partition, offset]) => placeOf({ partition, offset }))
-  for (const place of places) writtenAtMs.set(place, performance.now())
   await connected(
     cluster,
     (kafka) => kafka.admin(),
@@ -136,40 +162,50 @@ async function nudge(cluster: ServerCluster, all: Supervised[], writtenAtMs: Map
   )
 }
 
-export async function rollingRestart(kind: 'ottla' | 'kafka', main = ottlaMain): Promise<Row[]> {
+export async function rollingRestart(
+  kind: 'ottla' | 'kafka',
+  { copies = 1, moments }: RoundOptions = {},
+): Promise<Row[]> {
   const producers = new Map(CLIENTS.map((client) => [client, new StockProducer(client)]))
   for (const client of CLIENTS) prepareConsumers(client)
   const cluster = await startCluster(
     { 'group.consumer.heartbeat.interval.ms': '5000' },
-    { kind, main, hasDefaultSessions: true },
+    { kind, hasDefaultSessions: true },
   )
   const { address } = cluster
   const create = ['topic', 'create', QUIET, ...CLIENTS.map(topicOf), '-p', `${PARTITIONS.length}`]
   await run(process.execPath, [ottlaMain, ...create, '-b', address])
   await until('the topics are in sync', () => areInSync(cluster), RETURN_MS, 250)
   for (const [client, producer] of producers) producer.start(address, topicOf(client))
-  const busy = CLIENTS.map((client) => new Supervised(client, BUSY, address))
-  const quiet = CLIENTS.map((client) => new Supervised(client, QUIET, address))
+  const consumersOf = (topic: string) =>
+    CLIENTS.flatMap((client) =>
+      Array.from({ length: copies }, (_, copy) => new Supervised(client, topic, address, copy)),
+    )
+  const [busy, quiet] = [consumersOf(BUSY), consumersOf(QUIET)]
   const quietAtMs = new Map<string, number>()
-  await nudge(cluster, quiet, quietAtMs)
+  const nudge = async () => awaitCommits(cluster, quiet, await writeQuiet(cluster, quietAtMs))
+  await nudge()
   await until('all producers write, and all consumers read', () => {
     const write = producers.values().every(({ outcomes }) => outcomes.length > 0)
     return write && busy.every(({ records }) => records.length > 0)
   })
-  await nudge(cluster, quiet, quietAtMs)
+  await nudge()
 
   const sinceMs = performance.now()
   for (const each of [...busy, ...quiet]) each.beginCounting()
-  for (const node of cluster.nodes) {
+  for (const [index, node] of cluster.nodes.entries()) {
+    const moment = moments?.[index]
+    await sleep(moment?.restMs ?? 0)
     log(`node ${node.id} stops`)
-    await node.process.stop()
-    log(`node ${node.id} has stopped`)
-    await nudge(cluster, quiet, quietAtMs)
+    const stopped = node.process.stop().then(() => log(`node ${node.id} has stopped`))
+    await (moment === undefined ? stopped : sleep(moment.recordsMs))
+    const [offsets] = await Promise.all([writeQuiet(cluster, quietAtMs), stopped])
+    await awaitCommits(cluster, quiet, offsets)
     log(`node ${node.id} starts`)
     await node.process.start()
     await until('the node is in sync', () => areInSync(cluster), RETURN_MS, 250)
   }
-  await nudge(cluster, quiet, quietAtMs)
+  await nudge()
   await within('the producers stop', Promise.all(producers.values().map((each) => each.stop())))
 
   const rows: Row[] = []
@@ -187,10 +223,10 @@ export async function rollingRestart(kind: 'ottla' | 'kafka', main = ottlaMain):
   }
   const places = [...lastPlaces.values()]
   await Promise.all(busy.map((each) => each.expect('read', () => each.has(places), RETURN_MS)))
-  for (const [index, client] of CLIENTS.entries()) {
-    rows.push({ client, role: 'busy consumer', ...busy[index]!.figures(busyAtMs, sinceMs) })
-    rows.push({ client, role: 'quiet consumer', ...quiet[index]!.figures(quietAtMs, sinceMs) })
-  }
+  for (const each of busy)
+    rows.push({ client: each.client, role: 'busy consumer', ...each.figures(busyAtMs, sinceMs) })
+  for (const each of quiet)
+    rows.push({ client: each.client, role: 'quiet consumer', ...each.figures(quietAtMs, sinceMs) })
   endConsumers()
   for (const { id, process } of cluster.nodes) log(`node ${id}:\n${readFileSync(process.logFile)}`)
   await cluster.dispose()
