@@ -55,6 +55,8 @@ export class MemoryAccount {
   readonly #errors: Amounts[] = []
   #correction: Amounts = { bytes: 0, heapBytes: 0 }
   #freeBytes: number
+  /** What the services took when `#freeBytes` was computed. */
+  #servicesBytes = 0
 
   constructor(options: AccountOptions) {
     this.#options = options
@@ -82,6 +84,11 @@ export class MemoryAccount {
   /** What the account left at the last admission, sweep or measurement. It may be negative. */
   get freeBytes(): number {
     return this.#freeBytes
+  }
+
+  /** What was free at that moment, with what the services had then. */
+  get roomForServices(): number {
+    return this.#freeBytes + this.#servicesBytes
   }
 
   /** The share of their budgets that buffers and caches may use. They get what the account leaves. */
@@ -138,7 +145,7 @@ export class MemoryAccount {
       Math.min(isCollected ? Infinity : 0, ...this.#errors.map((it) => it[field]))
     this.#correction = { bytes: least('bytes'), heapBytes: least('heapBytes') }
     const { bound, heap, freeBytes } = usesOf(this.#load())
-    this.#freeBytes = freeBytes
+    this.#noteFree(freeBytes)
     const isRaised = (by: number, use: Use) => by > 0 && isShort(use)
     return isRaised(this.#correction.bytes, bound) || isRaised(this.#correction.heapBytes, heap)
   }
@@ -152,8 +159,13 @@ export class MemoryAccount {
       load = this.#load()
       uses = usesOf(load)
     }
-    this.#freeBytes = uses.freeBytes
+    this.#noteFree(uses.freeBytes)
     return { load, uses }
+  }
+
+  #noteFree(bytes: number): void {
+    this.#freeBytes = bytes
+    this.#servicesBytes = this.countOf('services')
   }
 
   #load(): Load {

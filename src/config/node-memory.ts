@@ -123,7 +123,7 @@ export class NodeMemory {
 
   /** What the broker leaves of the account to the services. Their process is told it. */
   get roomForServices(): number {
-    return this.#toldRoomBytes ?? this.account.freeBytes + this.account.countOf('services')
+    return this.#toldRoomBytes ?? this.account.roomForServices
   }
 
   set roomForServices(bytes: number) {

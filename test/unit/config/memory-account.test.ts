@@ -154,3 +154,13 @@ it('the room that a node keeps for a takeover is used after it', () => {
   hold(MEMBERS, 1.5 * (mostMib - 1))
   expect(roomMib(MEMBERS)).toBeGreaterThan(1)
 })
+
+it('the room of the services does not grow with what they take', () => {
+  const { account, hold } = accountIn(256)
+  const roomBytes = account.roomForServices
+  hold('services', 60)
+  expect(account.roomForServices).toBe(roomBytes)
+  account.reclaim()
+  expect(account.roomForServices).toBeLessThanOrEqual(roomBytes)
+  expect(account.roomForServices).toBe(account.freeBytes + 60 * MIB)
+})
