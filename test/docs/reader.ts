@@ -53,7 +53,9 @@ export async function follow(
     } else if (line === 'npm pack') {
       await pack(cwd)
     } else if (line !== IN_THE_CLONE) {
-      const command = new ShellCommand(line, cwd, { ...variables, KAFKA_BROKERS: address })
+      // The variable stands for the usual address. A run has its own broker, and would refuse it.
+      const usual = line.startsWith('ottla run ') ? {} : { KAFKA_BROKERS: address }
+      const command = new ShellCommand(line, cwd, { ...variables, ...usual })
       const output = await command.output()
       if (step.output !== undefined) expect(output, line).toBe(step.output)
     }
