@@ -12,6 +12,8 @@ import type { UnsyncedStop } from './log-summary.ts'
 
 /** A stop syncs a log of which the next start would have to check more than this. */
 const MAX_UNCHECKED_BYTES = 32 * 1024 * 1024
+/** A start rebuilds the indexes and producers of a log this small faster than a stop writes them. */
+const MAX_REBUILT_BYTES = 16 * 1024
 
 /**
  * Lets a start and a stop do without the syncs of one log: its records are durable in the
@@ -131,9 +133,11 @@ export class DeferredSyncs {
     if (damage.length > 0 || files.hasUnstored || writer.durableOffset < endOffset) return false
     if (active.baseOffset > Math.max(checkpointed, localLogStartOffset)) return false
     if (active.sizeBytes - active.floorPosition(checkpointed) > MAX_UNCHECKED_BYTES) return false
-    active.completeTimeIndex()
-    await files.flushIndexes(active, false)
-    await files.writeStopSnapshot(endOffset, encodeProducers(producers))
+    if (segments.count > 1 || active.sizeBytes > MAX_REBUILT_BYTES) {
+      active.completeTimeIndex()
+      await files.flushIndexes(active, false)
+      await files.writeStopSnapshot(endOffset, encodeProducers(producers))
+    }
     const epochs = this.#parts.epochs.entries.filter(
       ({ startOffset }) => startOffset >= checkpointed && startOffset < endOffset,
     )

@@ -447,8 +447,10 @@ class Recovery {
     const { context, hints } = this.#options
     let fileBytes = segment.sizeBytes
     const hadIndexes = segment.loadIndexes(context.env.disk)
-    if (!hadIndexes)
-      await segment.rebuildIndexes(this.#open(segment), this.#options.indexIntervalBytes)
+    if (!hadIndexes) {
+      const file = quickest(this.#open(segment), fileBytes)
+      await segment.rebuildIndexes(file, this.#options.indexIntervalBytes)
+    }
     const resyncPositions = segment.offsetIndex?.positions() ?? []
     this.#rewind(segment, hadIndexes ? hints.recoveryPoint : segment.baseOffset)
     const start = segment.sizeBytes

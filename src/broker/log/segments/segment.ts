@@ -221,7 +221,7 @@ export class Segment {
    * Rebuilds the indexes from the headers of all batches. More batches may be appended in the
    * meantime.
    */
-  async rebuildIndexes(file: DiskFile, intervalBytes: number): Promise<void> {
+  async rebuildIndexes(file: Pick<DiskFile, 'read'>, intervalBytes: number): Promise<void> {
     const rebuilt = new Segment(this.directory, this.baseOffset, this.createdMs)
     const endBytes = this.writtenBytes
     let lastOffset = this.baseOffset - 1

@@ -265,6 +265,10 @@ const withoutTopicId: Script = async (machine) => {
 const stopsWithWal: Script = async (machine) => {
   machine.walBytes = 1024 * 1024
   const [a, b] = await machine.start('a', 'b', ...'cdefghi')
+  // A stop writes no files for a small log with one segment.
+  await machine.step('roll', () => machine.rounds(13, [b]))
+  await machine.step('checkpoint the roll', () => machine.logs.manager.checkpoint())
+  await machine.step('change all', () => machine.rounds(1))
   for (const crash of ['kill', 'random', 'lost'] as const) {
     await machine.step(`stop before ${crash}`, () => machine.logs.manager.close())
     if (!machine.disk.files().includes('/data/.ottla-stopped')) throw new Error('all was synced')

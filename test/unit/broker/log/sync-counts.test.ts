@@ -82,14 +82,15 @@ it.each([0, 6_000])(
 )
 
 describe('a stop that keeps the write-ahead log', () => {
-  it.each([undefined, 'lost', 'zeroed', 'random'] as const)(
-    'keeps producers, aborts and epochs, with unsynced writes %s',
-    async (crash) => {
+  const crashes = [undefined, 'lost', 'zeroed', 'random'] as const
+  it.each(crashes.flatMap((crash) => [1, 20_000].map((bytes) => [crash, bytes] as const)))(
+    'keeps producers, aborts and epochs, with unsynced writes %s and a record of %d bytes',
+    async (crash, bytes) => {
       const machine = await written()
       const before = machine.logs[0]!
       const idempotent = () => batchOf(['b'], { ...PRODUCER, producerId: 8, baseSequence: 0 })
       before.append(
-        batchOf(['c'], { ...PRODUCER, baseSequence: 0, transactional: true }),
+        batchOf(['c'.repeat(bytes)], { ...PRODUCER, baseSequence: 0, transactional: true }),
         'client',
         3,
       )
@@ -100,6 +101,8 @@ describe('a stop that keeps the write-ahead log', () => {
       )
       before.append(idempotent(), 'client', 5)
       await machine.stop()
+      const snapshots = machine.disk.files().filter((path) => path.endsWith('.snapshot.tmp'))
+      expect(snapshots).toHaveLength(bytes === 1 ? 0 : 1)
       const log = await machine.start(crash)
       expect(log.epochs).toEqual(before.epochs)
       expect(await log.abortedTransactions(0, 4)).toMatchObject([{ producerId: 7, firstOffset: 1 }])
