@@ -10,9 +10,9 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { type Cluster, parseContender, startContender } from './contenders.ts'
 import { rowsNamed } from './kafka-rows.ts'
-import { median, printLine } from './measuring.ts'
+import { median, printLine, progress } from './measuring.ts'
 import { OrderClients } from './order-clients.ts'
-import { progress, Turns } from './turns.ts'
+import { Turns } from './turns.ts'
 
 type Counts = Record<string, number>
 

@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { freePort } from '../compat-tests/servers/readiness.ts'
-import type { RecordsData } from '../src/services/console/record-data.ts'
+import { searchConsole } from './console-client.ts'
 import { median, printLine, processorMs, temporaryFolder } from './measuring.ts'
 import { writeOrders } from './orders.ts'
 import { startOttla } from './processes.ts'
@@ -35,19 +35,6 @@ const { values: options, positionals: names } = parseArgs({
   },
 })
 
-async function search(url: string, query: Record<string, string>) {
-  let [from, found, scanned] = ['newest', 0, 0]
-  for (;;) {
-    const response = await fetch(`${url}?${new URLSearchParams({ ...query, from })}`)
-    const page: RecordsData = JSON.parse(await response.text())
-    equal(response.status, 200, JSON.stringify(page))
-    found += page.records.length
-    scanned += page.scanned
-    if (page.isComplete) return { found, scanned }
-    from = `before:${page.position}`
-  }
-}
-
 const [folder, port] = [temporaryFolder('search'), await freePort()]
 const server = await startOttla({
   main: options.main,
@@ -68,7 +55,7 @@ try {
     const processorTimes: number[] = []
     for (let round = 0; round < Number(options.rounds); round++) {
       const [startMs, startProcessorMs] = [performance.now(), processorMs(server.pid)]
-      const result = await search(url, query)
+      const result = await searchConsole(url, query)
       times.push(performance.now() - startMs)
       processorTimes.push(processorMs(server.pid) - startProcessorMs)
       equal(result.found, found)

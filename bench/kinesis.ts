@@ -13,6 +13,7 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { kinesisEmulators } from '../compat-tests/kinesis/toolchain.ts'
 import { until } from '../compat-tests/servers/until.ts'
+import { KINESIS_HEADERS } from './kinesis-headers.ts'
 import { median, pause, printLine, processorMs, temporaryFolder } from './measuring.ts'
 import { type NodeServer as Server, startNodeServer as start } from './node-server.ts'
 
@@ -44,17 +45,10 @@ const { values: options, positionals: names } = parseArgs({
 })
 
 const agent = new Agent({ keepAlive: true })
-/** The emulators want a signature, and do not verify it. */
-const HEADERS = {
-  'content-type': 'application/x-amz-json-1.1',
-  'x-amz-date': '20260101T000000Z',
-  authorization:
-    'AWS4-HMAC-SHA256 Credential=test/20260101/us-east-1/kinesis/aws4_request, SignedHeaders=host, Signature=0',
-}
 
 function call({ name, url }: Server, operation: string, input: object | Buffer) {
   const body = Buffer.isBuffer(input) ? input : JSON.stringify(input)
-  const headers = { 'x-amz-target': `Kinesis_20131202.${operation}`, ...HEADERS }
+  const headers = { 'x-amz-target': `Kinesis_20131202.${operation}`, ...KINESIS_HEADERS }
   return new Promise<string>((resolve, reject) => {
     request(url, { method: 'POST', agent, headers }, (response) => {
       const chunks: Buffer[] = []

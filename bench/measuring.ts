@@ -162,6 +162,10 @@ export function median(values: readonly number[]): number {
   return (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2
 }
 
+export function progress(text: string): void {
+  process.stderr.write(`[${(performance.now() / 60_000).toFixed(1)} min] ${text}\n`)
+}
+
 /** Prints a line of JSON, in which fractions are rounded to four digits. */
 export function printLine(fields: Record<string, string | number | undefined>): void {
   const rounded = Object.entries(fields).map(([key, value]) => [

@@ -4,7 +4,7 @@ import { backlog, readCold } from './cold-consumer.ts'
 import type { Cluster, Contender } from './contenders.ts'
 import { busiestRowLike, franzGo, type History, type Row, usualHistory } from './kafka-rows.ts'
 import { type Beside, type Figures, FULL_SECONDS, percent, WARM_JIT_SHARE } from './kafka-table.ts'
-import { jitCompilerMs, pause, processorMs, residentMegabytes } from './measuring.ts'
+import { jitCompilerMs, pause, processorMs, progress, residentMegabytes } from './measuring.ts'
 import { type Client, type OrderClients, type Target, withTls } from './order-clients.ts'
 import { partitionFolders, segmentShares } from './topic-files.ts'
 import { countRecords, createTopic, deleteTopic } from './topics.ts'
@@ -20,10 +20,6 @@ const MAX_JAVA_RECORDS = 50_000_000
 const IDLE_MS = 100
 const TICK_MS = 10
 const MAX_SETTLE_MS = 3_000
-
-export function progress(text: string): void {
-  process.stderr.write(`[${(performance.now() / 60_000).toFixed(1)} min] ${text}\n`)
-}
 
 type Load<Result> = (seconds: number) => Promise<Result>
 type TopicShape = Pick<Row, 'partitions' | 'topicConfig' | 'timeFactor' | 'keepsRecords'>

@@ -44,10 +44,10 @@ import {
   table,
   WARM_JIT_SHARE,
 } from './kafka-table.ts'
-import { pause, residentMegabytes } from './measuring.ts'
+import { pause, progress, residentMegabytes } from './measuring.ts'
 import { OrderClients } from './order-clients.ts'
 import { resultsOf } from './record-results.ts'
-import { progress, Turns } from './turns.ts'
+import { Turns } from './turns.ts'
 
 /** A turn is repeated while Kafka's JVM is still compiling. */
 const MAX_TRIES = 8

@@ -66,6 +66,11 @@ export class Postgres {
     process.once('exit', this.#remove)
   }
 
+  /** That of the server's first process, or 0 before its start. */
+  get pid(): number {
+    return this.#child?.pid ?? 0
+  }
+
   async initialize(): Promise<void> {
     writeFileSync(join(this.#folder, 'password'), this.password)
     const login = ['--auth=scram-sha-256', `--username=${this.user}`, '--pwfile=password']
