@@ -1,9 +1,26 @@
-import { generateKeyPairSync, randomBytes } from 'node:crypto'
+import { generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto'
 import forge from 'node-forge'
 
-const KEY_BITS = 2048
+const { asn1 } = forge
+const { UNIVERSAL } = asn1.Class
 const VALID_DAYS = 365
 const DAY_MS = 86_400_000
+/** The places in a TBSCertificate of version 3 (RFC 5280, section 4.1). */
+const [SIGNATURE_ALGORITHM, PUBLIC_KEY] = [2, 6]
+
+/** Every client supports RSA, but making such a key takes a hundred times as long. */
+const KEY_TYPES = {
+  rsa: {
+    generate: () => generateKeyPairSync('rsa', { modulusLength: 2048 }),
+    // sha256WithRSAEncryption, with parameters that are NULL
+    algorithm: '300d06092a864886f70d01010b0500',
+  },
+  ec: {
+    generate: () => generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+    // ecdsa-with-SHA256, without parameters
+    algorithm: '300a06082a8648ce3d040302',
+  },
+}
 
 /**
  * Creates a private key and a self-signed certificate in PEM, for tests and demonstrations. Clients
@@ -12,15 +29,10 @@ const DAY_MS = 86_400_000
 export function selfSigned(
   names: readonly string[],
   nowMs: number,
+  keyType: keyof typeof KEY_TYPES = 'rsa',
 ): { privateKey: string; certificate: string } {
-  const { privateKey } = generateKeyPairSync('rsa', {
-    modulusLength: KEY_BITS,
-    publicKeyEncoding: { type: 'spki', format: 'pem' },
-    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-  })
-  const key = forge.pki.privateKeyFromPem(privateKey)
+  const { privateKey, publicKey } = KEY_TYPES[keyType].generate()
   const certificate = forge.pki.createCertificate()
-  certificate.publicKey = forge.pki.setRsaPublicKey(key.n, key.e)
   // X.509 requires a positive serial number.
   certificate.serialNumber = `01${randomBytes(15).toString('hex')}`
   // Valid from a day earlier, to allow for clock differences.
@@ -29,17 +41,49 @@ export function selfSigned(
   const subject = [{ name: 'commonName', value: names[0] ?? 'localhost' }]
   certificate.setSubject(subject)
   certificate.setIssuer(subject)
+  const keyEncipherment = keyType === 'rsa'
   certificate.setExtensions([
     { name: 'basicConstraints', cA: true },
-    { name: 'keyUsage', digitalSignature: true, keyEncipherment: true, keyCertSign: true },
+    { name: 'keyUsage', digitalSignature: true, keyEncipherment, keyCertSign: true },
     { name: 'extKeyUsage', serverAuth: true, clientAuth: true },
     { name: 'subjectAltName', altNames: names.map(alternativeName) },
   ])
-  certificate.sign(key, forge.md.sha256.create())
-  return { privateKey, certificate: forge.pki.certificateToPem(certificate) }
+  const algorithm = asn1.fromDer(forge.util.hexToBytes(KEY_TYPES[keyType].algorithm))
+  return {
+    privateKey: privateKey.export({ type: 'pkcs8', format: 'pem' }),
+    certificate: signed(certificate, algorithm, publicKey, privateKey),
+  }
 }
 
-/** Reports whether the text is a certificate as `selfSigned` makes them, and nothing else. */
+/** Returns PEM. node-forge knows only RSA and signs slowly, so Node gives key and signature. */
+function signed(
+  certificate: forge.pki.Certificate,
+  algorithm: forge.asn1.Asn1,
+  publicKey: KeyObject,
+  privateKey: KeyObject,
+): string {
+  // node-forge encodes no certificate without these, which are replaced below.
+  const one = new forge.jsbn.BigInteger('1')
+  certificate.publicKey = forge.pki.setRsaPublicKey(one, one)
+  certificate.siginfo.algorithmOid = certificate.signatureOid = '0.0'
+  const [unsigned] = forge.pki.certificateToAsn1(certificate).value as [forge.asn1.Asn1]
+  const fields = unsigned.value as forge.asn1.Asn1[]
+  const keyInfo = publicKey.export({ type: 'spki', format: 'der' }).toString('latin1')
+  fields[SIGNATURE_ALGORITHM] = algorithm
+  fields[PUBLIC_KEY] = asn1.fromDer(keyInfo)
+  const signature = sign('sha256', Buffer.from(asn1.toDer(unsigned).data, 'latin1'), privateKey)
+  // A bit string begins with the number of its unused bits.
+  const bits = asn1.create(
+    UNIVERSAL,
+    asn1.Type.BITSTRING,
+    false,
+    `\0${signature.toString('latin1')}`,
+  )
+  const whole = asn1.create(UNIVERSAL, asn1.Type.SEQUENCE, true, [unsigned, algorithm, bits])
+  return forge.pem.encode({ type: 'CERTIFICATE', body: asn1.toDer(whole).data })
+}
+
+/** Reports whether the text is only a certificate as `selfSigned` makes them with RSA. */
 export function isOfSelfSigned(text: string): boolean {
   try {
     const certificate = forge.pki.certificateFromPem(text)

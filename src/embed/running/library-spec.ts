@@ -52,7 +52,7 @@ export async function librarySpec(
     racks,
     dataDir: storage === 'memory' ? undefined : storage.dir,
     isInMemory: storage === 'memory',
-    certificate: options.tls ? await ownCertificate(host) : undefined,
+    certificate: options.tls ? await ownCertificate(host, settings) : undefined,
     hasUsers: users.length > 0,
     services: servicesIn(options).map((service) => ({ service, source })),
     defaults: users.length > 0 ? [...defaults, ...userSettings(users, source)] : defaults,
@@ -93,9 +93,12 @@ function clusterDefaults(count: number, replicas: number | undefined): Record<st
   }
 }
 
-async function ownCertificate(host: string) {
+async function ownCertificate(host: string, settings: ClusterSpec['settings']) {
   // The module is imported on demand, since few tests use TLS.
   const { selfSigned } = await import('../../security/self-signed.ts')
+  const names = [...new Set([host, 'localhost', '127.0.0.1', '::1'])]
+  // A cipher suite of TLS 1.2 names the type of the key, and lists of them are written for RSA.
+  const hasSuites = settings.some(({ key }) => key.endsWith('ssl.cipher.suites'))
   // Clients check the certificate by the machine's clock.
-  return selfSigned([...new Set([host, 'localhost', '127.0.0.1', '::1'])], machineNow())
+  return selfSigned(names, machineNow(), hasSuites ? 'rsa' : 'ec')
 }

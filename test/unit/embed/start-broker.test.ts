@@ -1,7 +1,10 @@
+import { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { connect as connectTls } from 'node:tls'
 import { type Consumer, Kafka, type KafkaConfig, logLevel, type SASLOptions } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
@@ -439,6 +442,22 @@ describe('tls and users', () => {
     await expect(offsetsOf(broker, { ssl: true })).rejects.toThrow(/self-signed|certificate/)
     expect((await broker.records('orders')).map((record) => record.text())).toEqual(['a'])
     expect((await started()).ca).toBeUndefined()
+  })
+
+  it('make a quick key for each broker, and RSA for a list of cipher suites', async () => {
+    const ciphers = 'ECDHE-RSA-AES128-GCM-SHA256'
+    const suites = { 'ssl.cipher.suites': ciphers, 'ssl.enabled.protocols': 'TLSv1.2' }
+    const [one, other] = [await started({ tls: true }), await started({ tls: true })]
+    const withSuites = await started({ tls: true, properties: suites })
+    const keyOf = ({ ca }: EmbeddedBroker) => new X509Certificate(ca!).publicKey
+    expect(keyOf(one).asymmetricKeyType).toBe('ec')
+    expect(keyOf(one).equals(keyOf(other))).toBe(false)
+    for (const { host, port, ca } of [one, withSuites]) {
+      // Clients check the signature of a certificate only if they are strict.
+      expect(new X509Certificate(ca!).verify(new X509Certificate(ca!).publicKey)).toBe(true)
+      const socket = connectTls({ host, port, ca, maxVersion: 'TLSv1.2' })
+      await once(socket, 'secureConnect').finally(() => socket.destroy())
+    }
   })
 
   it.each([{}, { tls: true }])(
