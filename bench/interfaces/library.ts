@@ -68,26 +68,35 @@ async function openRecords(stage: Stage) {
   return { own, peer: jsonFloor(stage) }
 }
 
-const WAIT_MS = 500
+const WAIT_MS = 1_000
 
 async function openWait(stage: Stage) {
   const broker = stage.use(await (await libraryOf(stage)).startBroker())
-  const where = (record: Ottla.StoredRecord) => idOf(record) === 'late'
+  const isLate = (record: Ottla.StoredRecord) => idOf(record) === 'late'
   const late = () => broker.produce('orders', [{ value: { id: 'late' } }])
   const afterOrders =
-    (find: () => Promise<Ottla.StoredRecord[]>): Turn =>
+    (find: (count: number) => Promise<Ottla.StoredRecord[]>): Turn =>
     async ({ count }) => {
       await broker.reset()
       await broker.produce('orders', recordsOf(count))
-      return ownMs(async () => equal((await find())[0]?.offset, count))
+      return ownMs(async () => equal((await find(count))[0]?.offset, count))
     }
-  const wait = () => broker.waitForRecords('orders', { where, timeoutMs: 60_000 })
-  return {
-    own: afterOrders(async () => (await Promise.all([wait(), pause(WAIT_MS).then(late)]))[0]),
-    peer: afterOrders(async () =>
-      late().then(async () => (await broker.records('orders')).filter(where)),
-    ),
+  /** The wanted record comes a while after the wait has seen all older ones. */
+  const wait = async (count: number) => {
+    const seenAll = Promise.withResolvers<void>()
+    const where = (record: Ottla.StoredRecord) => {
+      if (record.offset === count - 1) seenAll.resolve()
+      return isLate(record)
+    }
+    const sent = seenAll.promise.then(() => pause(WAIT_MS)).then(late)
+    const found = broker.waitForRecords('orders', { where, timeoutMs: 60_000 })
+    return (await Promise.all([found, sent]))[0]
   }
+  const pass = async () => {
+    await late()
+    return (await broker.records('orders')).filter(isLate)
+  }
+  return { own: afterOrders(wait), peer: afterOrders(pass) }
 }
 
 async function openReset(stage: Stage) {
@@ -190,7 +199,7 @@ export const LIBRARY_ROWS: readonly Row[] = [
   },
   {
     name: 'library-wait',
-    what: `\`waitForRecords\` for ${WAIT_MS} ms, an older record`,
+    what: `\`waitForRecords\` for ${WAIT_MS / 1_000} s, an older record`,
     peer: 'one pass of `records`',
     small: inputOf(1_000),
     large: inputOf(20_000),

@@ -55,12 +55,6 @@ for (const start of wanted.filter((each) => !ROWS.some(({ name }) => name.starts
   refuse(`no row starts with ${start}; the rows are ${ROWS.map(({ name }) => name).join(', ')}`)
 }
 
-/** Also ends the servers of a row that was interrupted, and the clients of one that has failed. */
-function leave(code = process.exitCode): never {
-  for (const pid of descendantsOf(process.pid)) killIfThere(pid)
-  process.exit(code)
-}
-
 async function measure(row: Row, inputs: string): Promise<Measured> {
   await using stage = new Stage(checkout, inputs)
   const { own, peer } = await row.open(stage)
@@ -81,8 +75,12 @@ async function measure(row: Row, inputs: string): Promise<Measured> {
 }
 
 const inputs = temporaryFolder('interfaces')
-process.once('exit', () => rmSync(inputs, { recursive: true, force: true }))
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => leave(130))
+process.once('exit', () => {
+  // These are the servers of a row that was interrupted.
+  for (const pid of descendantsOf(process.pid)) killIfThere(pid)
+  rmSync(inputs, { recursive: true, force: true, maxRetries: 5 })
+})
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
 const rows = ROWS.filter(({ name }) => wanted.some((start) => name.startsWith(start)))
 const [measured, missing]: [Measured[], string[]] = [[], []]
 for (const [at, row] of rows.entries()) {
@@ -99,4 +97,5 @@ for (const [at, row] of rows.entries()) {
 }
 progress('done')
 console.log([tableOf(measured), ...(missing.length > 0 ? ['', ...missing] : [])].join('\n'))
-leave()
+// The client of a failed row may still be open.
+process.exit()

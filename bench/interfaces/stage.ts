@@ -89,7 +89,8 @@ export class Stage extends AsyncDisposableStack {
       settings[`ottla.${name}.port`] = `${ports.get(name)}`
     }
     const main = join(this.dist, 'main.js')
-    const { host, port, pid } = this.running(await startOttla({ main, settings, memory }))
+    const folder = mkdtempSync(join(this.folder, 'node-'))
+    const { host, port, pid } = this.running(await startOttla({ main, settings, memory, folder }))
     const address = `${host}:${port}`
     const admin = kafkaAt(address).admin()
     await admin.connect()
