@@ -1,8 +1,9 @@
 import { MAX_NESTED } from '../../../base/json/json.ts'
 import { decimalTypeOf } from './avro-logical-types.ts'
 import { AvroReader } from './avro-reader.ts'
-import { type AvroType, typeName } from './avro-types.ts'
+import { type AvroRecord, type AvroType, typeName } from './avro-types.ts'
 import type { JsonForm } from './format.ts'
+import { JsonOutput } from './json-output.ts'
 
 /**
  * Data may decode to this many values, plus `VALUES_PER_BYTE` for each byte. A limit is needed
@@ -18,6 +19,9 @@ const MAX_CHARACTERS = 64 * 1024 * 1024
 /** Longer decimals are shown as bytes: their digits take more than linear time. */
 const MAX_DECIMAL_BYTES = 512
 const REFUSALS = { errorClass: RangeError, earlyEnd: 'the data ends too early' }
+
+/** One output serves all records, since each is decoded without a pause. */
+const output = new JsonOutput()
 
 /** Writes the JSON of the types that may have a logical type. */
 export interface AvroScalars {
@@ -37,9 +41,13 @@ export function avroToJson(
   scalars = SCALARS[form],
 ): string {
   const decoding = new Decoding(bytes, form, scalars)
-  const text = decoding.value(type)
-  if (decoding.rest > 0) throw new RangeError(`${decoding.rest} bytes are left over`)
-  return text
+  try {
+    decoding.value(type)
+    if (decoding.rest > 0) throw new RangeError(`${decoding.rest} bytes are left over`)
+    return output.end()
+  } finally {
+    output.clear()
+  }
 }
 
 class Decoding extends AvroReader {
@@ -57,83 +65,110 @@ class Decoding extends AvroReader {
     this.#maxValues = Math.min(MAX_VALUES, FREE_VALUES + VALUES_PER_BYTE * bytes.length)
   }
 
-  value(type: AvroType): string {
+  value(type: AvroType): void {
     if (++this.#values > this.#maxValues)
       throw new RangeError(`more than ${this.#maxValues} values`)
     switch (type.kind) {
-      case 'null':
-        return 'null'
+      case 'string':
+        output.string(this.bytes, this.skip(Number(this.long())), this.at)
+        break
+      case 'union':
+        this.#branch(chosen(type.branches, this.long()))
+        break
+      case 'array':
+        this.#blocks(type.items, false)
+        break
+      case 'map':
+        this.#blocks(type.values, true)
+        break
+      case 'record':
+        this.#record(type)
+        break
+      default:
+        output.write(this.#scalar(type))
+    }
+  }
+
+  #scalar(type: AvroType): string {
+    switch (type.kind) {
       case 'boolean':
-        return String(this.#take(1)[0] === 1)
+        return this.bytes[this.skip(1)] === 1 ? 'true' : 'false'
       case 'int':
       case 'long':
         return this.#scalars.integer(this.long(), type)
       case 'float':
-        return numberText(this.#take(4).readFloatLE())
+        return numberText(this.bytes.readFloatLE(this.skip(4)))
       case 'double':
-        return numberText(this.#take(8).readDoubleLE())
+        return numberText(this.bytes.readDoubleLE(this.skip(8)))
       case 'bytes':
-        return this.#counted(this.#scalars.binary(this.#sized(), type))
+        return this.#counted(this.#scalars.binary(this.#take(Number(this.long())), type))
       case 'fixed':
         return this.#counted(this.#scalars.binary(this.#take(type.sizeBytes), type))
-      case 'string':
-        return JSON.stringify(this.#sized().toString('utf8'))
       case 'enum':
         return this.#counted(JSON.stringify(chosen(type.symbols, this.long())))
-      case 'union':
-        return this.#branch(chosen(type.branches, this.long()))
-      case 'array':
-        return `[${this.#blocks(() => this.value(type.items))}]`
-      case 'map':
-        return `{${this.#blocks(() => `${this.value(KEY)}:${this.value(type.values)}`)}}`
-      case 'record':
-        return `{${this.#inside(() =>
-          type.fields.map(
-            (field) => `${this.#counted(JSON.stringify(field.name))}:${this.value(field.type)}`,
-          ),
-        )}}`
+      default:
+        return 'null'
     }
   }
 
-  #branch(type: AvroType): string {
-    if (this.#form === 'plain' || type.kind === 'null') return this.value(type)
-    return `{${this.#counted(JSON.stringify(typeName(type)))}:${this.value(type)}}`
+  #record(type: AvroRecord): void {
+    this.#enter('{')
+    for (const field of labelledFields.getOrInsertComputed(type, withLabels)) {
+      this.#count(field.nameLength)
+      output.write(field.label)
+      this.value(field.type)
+    }
+    this.#leave('}')
+  }
+
+  #branch(type: AvroType): void {
+    const isNamed = this.#form !== 'plain' && type.kind !== 'null'
+    if (isNamed) output.write(`{${this.#counted(JSON.stringify(typeName(type)))}:`)
+    this.value(type)
+    if (isNamed) output.write('}')
   }
 
   /**
    * Items come in blocks, the last of which is empty. A negative count is followed by the size of
    * the block.
    */
-  #blocks(item: () => string): string {
-    return this.#inside(() => {
-      const items: string[] = []
-      for (let count = Number(this.long()); count !== 0; count = Number(this.long())) {
-        if (count < 0) this.long()
-        for (let left = Math.abs(count); left > 0; left--) {
-          items.push(item())
+  #blocks(type: AvroType, isMap: boolean): void {
+    this.#enter(isMap ? '{' : '[')
+    const start = output.length
+    for (let count = Number(this.long()); count !== 0; count = Number(this.long())) {
+      if (count < 0) this.long()
+      for (let left = Math.abs(count); left > 0; left--) {
+        if (output.length > start) output.write(',')
+        if (isMap) {
+          this.value(KEY)
+          output.write(':')
         }
+        this.value(type)
       }
-      return items
-    })
+    }
+    this.#leave(isMap ? '}' : ']')
   }
 
   #counted(text: string): string {
-    this.#characters += text.length
-    if (this.#characters > MAX_CHARACTERS) {
-      throw new RangeError(`more than ${MAX_CHARACTERS} characters`)
-    }
+    this.#count(text.length)
     return text
   }
 
-  #inside(read: () => readonly string[]): string {
-    if (++this.#depth > MAX_NESTED) throw new RangeError(`nested more than ${MAX_NESTED} deep`)
-    const items = read()
-    this.#depth--
-    return items.join()
+  #count(characters: number): void {
+    this.#characters += characters
+    if (this.#characters > MAX_CHARACTERS) {
+      throw new RangeError(`more than ${MAX_CHARACTERS} characters`)
+    }
   }
 
-  #sized(): Buffer {
-    return this.#take(Number(this.long()))
+  #enter(bracket: string): void {
+    if (++this.#depth > MAX_NESTED) throw new RangeError(`nested more than ${MAX_NESTED} deep`)
+    output.write(bracket)
+  }
+
+  #leave(bracket: string): void {
+    this.#depth--
+    output.write(bracket)
   }
 
   #take(length: number): Buffer {
@@ -142,6 +177,16 @@ class Decoding extends AvroReader {
 }
 
 const KEY: AvroType = { kind: 'string', properties: [] }
+
+const labelledFields = new WeakMap<AvroRecord, ReturnType<typeof withLabels>>()
+
+/** Returns a record's fields, each with the JSON that stands before its value. */
+function withLabels({ fields }: AvroRecord) {
+  return fields.map(({ name, type }, at) => {
+    const quoted = JSON.stringify(name)
+    return { type, label: `${at === 0 ? '' : ','}${quoted}:`, nameLength: quoted.length }
+  })
+}
 
 function chosen<Each>(list: readonly Each[], index: bigint | number): Each {
   const found = list[Number(index)]

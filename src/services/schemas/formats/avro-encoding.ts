@@ -6,7 +6,8 @@ import {
   member,
 } from '../../../base/json/exact-json.ts'
 import { MAX_NESTED } from '../../../base/json/json.ts'
-import { encodeLong, encodeScalar, type Reading } from './avro-scalars.ts'
+import { AvroOutput } from './avro-output.ts'
+import { type Reading, writeScalar } from './avro-scalars.ts'
 import { type AvroRecord, type AvroType, fullName, typeName } from './avro-types.ts'
 import type { JsonForm } from './format.ts'
 import { withField } from './mismatch.ts'
@@ -14,8 +15,10 @@ import { withField } from './mismatch.ts'
 /** Encoding needs a limit, since defaults can contain defaults, and nested unions multiply. */
 const MAX_STEPS = 5_000_000
 const MAX_BYTES = 64 * 1024 * 1024
-const END_OF_BLOCKS = encodeLong(0)
 const KEY: AvroType = { kind: 'string', properties: [] }
+
+/** One output serves all values, since each is encoded without a pause. */
+const output = new AvroOutput()
 
 /** Why a value does not fit. It is no `Error`, since most are dropped for another union branch. */
 interface Mismatch {
@@ -29,17 +32,26 @@ interface Mismatch {
  * JSON encoding. Throws an `Error` that names the field and the cause.
  */
 export function jsonToAvro(type: AvroType, json: ExactJson, form: JsonForm = 'plain'): Buffer {
-  const encoding = new Encoding()
-  const mismatch = encoding.value(type, json, form === 'plain' ? 'converting' : form)
-  if (mismatch === undefined) return Buffer.concat(encoding.chunks)
-  throw new Error(withField(mismatch.path.reverse(), mismatch.cause()))
+  try {
+    const mismatch = new Encoding().value(type, json, form === 'plain' ? 'converting' : form)
+    if (mismatch === undefined) return output.end()
+    throw new Error(withField(mismatch.path.reverse(), mismatch.cause()))
+  } finally {
+    output.clear()
+  }
+}
+
+/** Reports whether a value fits a type that contains no others. */
+export function fitsScalar(type: AvroType, json: ExactJson, reading: Reading): boolean {
+  const wanted = writeScalar(output, type, json, reading)
+  output.clear()
+  return wanted === undefined
 }
 
 class Encoding {
-  readonly chunks: Buffer[] = []
   #steps = 0
-  /** The bytes written so far, including those of union branches that did not fit. */
-  #bytes = 0
+  /** The bytes of union branches that did not fit, which count towards the limit. */
+  #droppedBytes = 0
   #depth = 0
 
   value(type: AvroType, json: ExactJson, reading: Reading): Mismatch | undefined {
@@ -64,9 +76,9 @@ class Encoding {
         if (!isExactObject(json)) return isNot(json, 'an object')
         return this.#block(Object.entries(json), type.values, reading)
       default: {
-        const encoded = encodeScalar(type, json, reading)
-        if (typeof encoded === 'string') return isNot(json, encoded)
-        this.#write(encoded)
+        const wanted = writeScalar(output, type, json, reading)
+        if (wanted !== undefined) return isNot(json, wanted)
+        this.#checkSize()
         return undefined
       }
     }
@@ -78,13 +90,13 @@ class Encoding {
     reading: Reading,
   ): Mismatch | undefined {
     this.#step(entries.length)
-    if (entries.length > 0) this.#write(encodeLong(entries.length))
+    if (entries.length > 0) this.#long(entries.length)
     for (const [key, item] of entries) {
       const ofKey = typeof key === 'string' ? this.value(KEY, key, reading) : undefined
       const mismatch = ofKey ?? this.value(type, item, reading)
       if (mismatch !== undefined) return inside(key, mismatch)
     }
-    this.#write(END_OF_BLOCKS)
+    this.#long(0)
     return undefined
   }
 
@@ -147,17 +159,23 @@ class Encoding {
   }
 
   #branch(index: number, type: AvroType, json: ExactJson, reading: Reading): Mismatch | undefined {
-    const { length } = this.chunks
-    this.#write(encodeLong(index))
+    const { length } = output
+    this.#long(index)
     const mismatch = this.value(type, json, reading)
-    if (mismatch !== undefined) this.chunks.length = length
+    if (mismatch === undefined) return undefined
+    this.#droppedBytes += output.length - length
+    output.length = length
     return mismatch
   }
 
-  #write(chunk: Buffer): void {
-    this.#bytes += chunk.length
-    if (this.#bytes > MAX_BYTES) throw new Error(`the value takes more than ${MAX_BYTES} bytes`)
-    if (chunk.length > 0) this.chunks.push(chunk)
+  #long(value: number): void {
+    output.long(value)
+    this.#checkSize()
+  }
+
+  #checkSize(): void {
+    if (this.#droppedBytes + output.length > MAX_BYTES)
+      throw new Error(`the value takes more than ${MAX_BYTES} bytes`)
   }
 
   #step(count: number): void {

@@ -1,6 +1,6 @@
 import { type ExactJson, exactText, JsonNumber } from '../../../base/json/exact-json.ts'
+import { fitsScalar } from './avro-encoding.ts'
 import { decimalTypeOf, logicalTypeOf, timeTypeOf } from './avro-logical-types.ts'
-import { encodeScalar } from './avro-scalars.ts'
 import type { AvroRecord, AvroType } from './avro-types.ts'
 import {
   type Attempt,
@@ -81,12 +81,10 @@ function recordOf(attempt: Attempt, type: AvroRecord, outer: readonly AvroType[]
 /** Prefers the default of the field, except for a logical type, whose default has another form. */
 function scalarOf(type: AvroType, defaultValue: ExactJson | undefined): ExactJson | undefined {
   const isPlain = defaultValue !== undefined && logicalTypeOf(type) === undefined
-  if (isPlain && typeof encodeScalar(type, defaultValue, 'standard') !== 'string') {
+  if (isPlain && fitsScalar(type, defaultValue, 'standard')) {
     return defaultValue
   }
-  return candidatesOf(type).find(
-    (each) => typeof encodeScalar(type, each, 'converting') !== 'string',
-  )
+  return candidatesOf(type).find((each) => fitsScalar(type, each, 'converting'))
 }
 
 function candidatesOf(type: AvroType): readonly ExactJson[] {

@@ -1,7 +1,8 @@
 import { type ExactJson, JsonNumber } from '../../../base/json/exact-json.ts'
 import { type DecimalType, decimalTypeOf, logicalTypeOf, timeTypeOf } from './avro-logical-types.ts'
+import type { AvroOutput } from './avro-output.ts'
 import { type AvroEnum, type AvroType, fullName } from './avro-types.ts'
-import { magnitude, parseDecimal, scaleDecimal, wholeOf } from './decimal.ts'
+import { isDecimal, magnitude, parseDecimal, parseWhole, scaleDecimal } from './decimal.ts'
 
 /**
  * How JSON is read for an Avro type. `complete`: only as `avroToJson` writes it. `exact`: fields
@@ -14,95 +15,116 @@ export type Reading = 'complete' | 'exact' | 'converting' | 'default' | 'standar
 /** The bytes of a value, or else what the value should have been. */
 type Encoded = Buffer | string
 
+/** What a value should have been, or undefined if it fits. */
+type Wanted = string | undefined
+
 const MAX_LONG_DIGITS = 19
 const MAX_SYMBOLS_SHOWN = 20
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i
 const NOT_FINITE = ['NaN', 'Infinity', '-Infinity']
-const NOTHING = Buffer.alloc(0)
 
-/** Encodes a value of a type that contains no others. */
-export function encodeScalar(type: AvroType, value: ExactJson, reading: Reading): Encoded {
-  const text = reading === 'converting' && typeof value === 'string' ? value.trim() : undefined
-  const number = value instanceof JsonNumber ? value.text : text
+/** Writes a value of a type that contains no others. Writes nothing if it does not fit. */
+export function writeScalar(
+  output: AvroOutput,
+  type: AvroType,
+  value: ExactJson,
+  reading: Reading,
+): Wanted {
   switch (type.kind) {
     case 'null':
-      return value === null || text === '' ? NOTHING : 'null'
+      return value === null || converted(value, reading) === '' ? undefined : 'null'
     case 'boolean': {
-      const word = typeof value === 'boolean' ? String(value) : text?.toLowerCase()
-      return word === 'true' || word === 'false'
-        ? Buffer.of(Number(word === 'true'))
-        : 'true or false'
+      const word = converted(value, reading)?.toLowerCase()
+      if (typeof value !== 'boolean' && word !== 'true' && word !== 'false') return 'true or false'
+      output.boolean(value === true || word === 'true')
+      return undefined
     }
     case 'int':
     case 'long':
-      return integer(type, number)
+      return integer(output, type, numberText(value, reading))
     case 'float':
     case 'double': {
-      const word = NOT_FINITE.find((each) => each === value)
-      return floating(type.kind, word ?? number, reading)
+      const isWord = typeof value === 'string' && NOT_FINITE.includes(value)
+      return floating(output, type.kind, isWord ? value : numberText(value, reading), reading)
     }
     case 'string':
       if (typeof value !== 'string') return 'a string'
-      return /\p{Surrogate}/u.test(value) ? 'valid Unicode' : sized(Buffer.from(value))
+      if (!value.isWellFormed()) return 'valid Unicode'
+      output.string(value)
+      return undefined
     case 'enum':
-      return symbol(type, value)
+      return symbol(output, type, value)
     default: {
       const isBytes = reading === 'default' || (reading === 'standard' && typeof value === 'string')
       const decimal = isBytes ? undefined : decimalTypeOf(type)
       const sizeBytes = type.kind === 'fixed' ? type.sizeBytes : undefined
-      const bytes = decimal ? unscaled(decimal, number, sizeBytes) : binary(type, value, sizeBytes)
-      return typeof bytes === 'string' || type.kind === 'fixed' ? bytes : sized(bytes)
+      const bytes = decimal
+        ? unscaled(decimal, numberText(value, reading), sizeBytes)
+        : binary(type, value, sizeBytes)
+      if (typeof bytes === 'string') return bytes
+      if (type.kind !== 'fixed') output.long(bytes.length)
+      output.fixed(bytes)
+      return undefined
     }
   }
 }
 
-/** Encodes an integer as a zigzag varint. */
-export function encodeLong(value: bigint | number): Buffer {
-  const bytes: number[] = []
-  let bits = (BigInt(value) << 1n) ^ (BigInt(value) >> 63n)
-  for (; bits > 0x7fn; bits >>= 7n) bytes.push(Number(bits & 0x7fn) | 0x80)
-  return Buffer.of(...bytes, Number(bits))
+/** Returns the text of a string that may stand for a value of another type. */
+function converted(value: ExactJson, reading: Reading): string | undefined {
+  return reading === 'converting' && typeof value === 'string' ? value.trim() : undefined
 }
 
-function sized(bytes: Buffer): Buffer {
-  return Buffer.concat([encodeLong(bytes.length), bytes])
+function numberText(value: ExactJson, reading: Reading): string {
+  return value instanceof JsonNumber ? value.text : (converted(value, reading) ?? '')
 }
 
-function integer(type: AvroType, text = ''): Encoded {
-  const time = timeTypeOf(type)
-  const value = wholeOf(parseDecimal(text), MAX_LONG_DIGITS) ?? time?.parse(text)
+function integer(output: AvroOutput, type: AvroType, text: string): Wanted {
+  const value = parseWhole(text, MAX_LONG_DIGITS) ?? timeTypeOf(type)?.parse(text)
   const bits = type.kind === 'int' ? 32 : 64
-  if (value !== undefined && BigInt.asIntN(bits, value) === value) return encodeLong(value)
+  const limit = bits === 32 ? 2 ** 31 : 2 ** 63
+  if (value !== undefined && value >= -limit && value < limit) {
+    output.long(value)
+    return undefined
+  }
+  const time = timeTypeOf(type)
   if (time !== undefined) return `a ${time.name}, such as ${time.example}`
   return `${type.kind === 'int' ? 'an int' : 'a long'} (a whole number of ${bits} bits)`
 }
 
-function floating(kind: 'float' | 'double', text: string | undefined, reading: Reading): Encoded {
-  const value = kind === 'float' ? Math.fround(Number(text)) : Number(text)
-  if (!NOT_FINITE.includes(text ?? '')) {
-    const decimal = parseDecimal(text ?? '')
-    if (decimal === undefined || !Number.isFinite(value)) return `a ${kind}`
+function floating(
+  output: AvroOutput,
+  kind: 'float' | 'double',
+  text: string,
+  reading: Reading,
+): Wanted {
+  const given = Number(text)
+  const value = kind === 'float' ? Math.fround(given) : given
+  if (!NOT_FINITE.includes(text)) {
+    if (!isDecimal(text) || !Number.isFinite(value)) return `a ${kind}`
     // Strict readings refuse a rounded number, since another branch of a union may keep all digits.
-    const isLong = wholeOf(decimal, MAX_LONG_DIGITS) !== undefined
-    const isRounded = value !== Number(text) || (isLong && !Number.isSafeInteger(value))
-    if (isRounded && (reading === 'complete' || reading === 'exact')) return `a ${kind}`
+    const isStrict = reading === 'complete' || reading === 'exact'
+    const isLong =
+      Math.abs(value) > Number.MAX_SAFE_INTEGER && parseWhole(text, MAX_LONG_DIGITS) !== undefined
+    if (isStrict && (value !== given || isLong)) return `a ${kind}`
   }
-  const bytes = Buffer.alloc(kind === 'float' ? 4 : 8)
-  if (kind === 'float') bytes.writeFloatLE(value)
-  else bytes.writeDoubleLE(value)
-  return bytes
+  if (kind === 'float') output.float(value)
+  else output.double(value)
+  return undefined
 }
 
 const symbolIndexes = new WeakMap<AvroEnum, ReadonlyMap<ExactJson, number>>()
 
-function symbol(type: AvroEnum, value: ExactJson): Encoded {
+function symbol(output: AvroOutput, type: AvroEnum, value: ExactJson): Wanted {
   const { symbols } = type
   const indexes = symbolIndexes.getOrInsertComputed(
     type,
     () => new Map(symbols.map((each, at) => [each, at])),
   )
   const index = indexes.get(value)
-  if (index !== undefined) return encodeLong(index)
+  if (index !== undefined) {
+    output.long(index)
+    return undefined
+  }
   const more = symbols.length > MAX_SYMBOLS_SHOWN ? ', …' : ''
   return `a symbol of ${fullName(type)} (${symbols.slice(0, MAX_SYMBOLS_SHOWN).join(', ')}${more})`
 }
@@ -124,11 +146,11 @@ const MAX_PADDED_BYTES = 512
 /** Encodes a decimal's unscaled value in big-endian two's complement. It never rounds. */
 function unscaled(
   { precision, scale }: DecimalType,
-  text: string | undefined,
+  text: string,
   sizeBytes: number | undefined,
 ): Encoded {
   const wanted = `a decimal with at most ${precision - scale} digits before the point and ${scale} after it`
-  const decimal = parseDecimal(text ?? '')
+  const decimal = parseDecimal(text)
   if (decimal === undefined || decimal.exponent < -scale) return wanted
   if (decimal.digits !== 0n && magnitude(decimal) + scale > precision) return wanted
   const value = scaleDecimal(decimal, scale)

@@ -6,24 +6,49 @@ export interface Decimal {
   readonly exponent: number
 }
 
-const DECIMAL = /^([-+]?)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
+const DECIMAL = /^([-+]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
 /** Exponents are clamped to this value, which keeps their sums exact. */
 const MAX_EXPONENT = 1e15
 /** Divisibility is tested with at most this many zeros: no divisor has as many factors 2 or 5. */
 const ENOUGH_ZEROS = 4 * MAX_NUMBER_LENGTH
+/** A `number` holds every integer with this many digits. */
+const EXACT_DIGITS = 15
 export const ZERO: Decimal = { digits: 0n, exponent: 0 }
 
 /** Parses a JSON number, or one like `+1`, `007`, `.5` and `5.`. Undefined for other texts. */
 export function parseDecimal(text: string): Decimal | undefined {
   const match = text.length > MAX_NUMBER_LENGTH ? null : DECIMAL.exec(text)
-  const [, sign = '', whole = '', fraction = '', power = '0'] = match ?? []
+  if (match === null) return undefined
+  const [, sign = '', whole = '', fraction = '', power = '0'] = match
   const all = whole + fraction
-  if (all === '') return undefined
   let end = all.length
   while (all[end - 1] === '0') end--
   if (end === 0) return ZERO
   const exponent = Math.max(-MAX_EXPONENT, Math.min(MAX_EXPONENT, Number(power)))
   return { digits: BigInt(sign + all.slice(0, end)), exponent: exponent + whole.length - end }
+}
+
+/** Reports whether `parseDecimal` accepts the text. */
+export function isDecimal(text: string): boolean {
+  return text.length <= MAX_NUMBER_LENGTH && DECIMAL.test(text)
+}
+
+/**
+ * Parses an integer of at most `maxDigits`, which are at least 15, also from forms like `1.0` and
+ * `1e3`. Only a short run of digits gives a `number`.
+ */
+export function parseWhole(text: string, maxDigits: number): number | bigint | undefined {
+  const start = text.startsWith('-') ? 1 : 0
+  const end = Math.min(text.length, start + EXACT_DIGITS)
+  let value = 0
+  let at = start
+  for (; at < end; at++) {
+    const digit = text.charCodeAt(at) - 0x30
+    if (digit < 0 || digit > 9) break
+    value = 10 * value + digit
+  }
+  if (at === start || at < text.length) return wholeOf(parseDecimal(text), maxDigits)
+  return start === 0 ? value : 0 - value
 }
 
 /** Like `parseDecimal`, but throws `RangeError` if the argument is not a number. */

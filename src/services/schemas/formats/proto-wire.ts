@@ -27,17 +27,23 @@ export interface Members {
   readonly required: readonly Field[]
 }
 
-const WIRE_TYPES: Readonly<Record<string, WireType>> = {
-  double: WireType.Bit64,
-  fixed64: WireType.Bit64,
-  sfixed64: WireType.Bit64,
-  float: WireType.Bit32,
-  fixed32: WireType.Bit32,
-  sfixed32: WireType.Bit32,
-  string: WireType.LengthDelimited,
-  bytes: WireType.LengthDelimited,
-}
+const WIRE_TYPES: ReadonlyMap<string, WireType> = new Map(
+  Object.entries({
+    double: WireType.Bit64,
+    fixed64: WireType.Bit64,
+    sfixed64: WireType.Bit64,
+    float: WireType.Bit32,
+    fixed32: WireType.Bit32,
+    sfixed32: WireType.Bit32,
+    string: WireType.LengthDelimited,
+    bytes: WireType.LengthDelimited,
+  }),
+)
 
+/** A writer whose buffer has grown beyond this size is not used again. */
+const MAX_KEPT_BYTES = 1024 * 1024
+
+let idleWriter: BinaryWriter | undefined
 const members = new WeakMap<Message, Members>()
 const enumValues = new WeakMap<Enum, ReadonlyMap<string | number, EnumValue>>()
 
@@ -80,24 +86,41 @@ export function isPackable(field: Field): boolean {
 }
 
 /** Reports whether an integer is within the range of the field's type. */
-export function holds(field: Field, value: bigint): boolean {
+export function holds(field: Field, value: bigint | number): boolean {
   const name = scalarOf(field)
-  const bits = name.endsWith('64') ? 64 : 32
-  return value === (/^[uf]/.test(name) ? BigInt.asUintN(bits, value) : BigInt.asIntN(bits, value))
+  const count = name.endsWith('64') ? 2 ** 64 : 2 ** 32
+  const isUnsigned = name.startsWith('u') || name.startsWith('f')
+  return isUnsigned ? value >= 0 && value < count : value >= -count / 2 && value < count / 2
 }
 
-/** Returns the fields to write, by number. A zero is left out if its field has no presence. */
+/** Returns the fields to write, by number. */
 export function fieldsToWrite(values: Values): (readonly [Field, readonly Value[]])[] {
-  const set = [...values].filter(
-    ([field, [first]]) => first !== undefined && (field.hasPresence !== false || !isZero(first)),
-  )
-  return set.sort(([left], [right]) => byNumber(left, right))
+  const set: (readonly [Field, readonly Value[]])[] = []
+  let isSorted = true
+  let last = -Infinity
+  for (const entry of values) {
+    const [field, list] = entry
+    if (!isWritten(field, list[0])) continue
+    isSorted &&= last < field.number
+    last = field.number
+    set.push(entry)
+  }
+  return isSorted ? set : set.sort(([left], [right]) => byNumber(left, right))
+}
+
+/** A zero is left out if its field has no presence. */
+function isWritten(field: Field, first: Value | undefined): boolean {
+  return first !== undefined && (field.hasPresence !== false || !isZero(first))
 }
 
 export function encodeMessage(values: Values): Uint8Array {
-  const writer = new BinaryWriter()
+  const writer = idleWriter ?? new BinaryWriter()
+  // A writer that has thrown is dropped, since it holds a part of a message.
+  idleWriter = undefined
   writeFields(writer, values)
-  return writer.finish()
+  const bytes = writer.finish()
+  if (bytes.length <= MAX_KEPT_BYTES) idleWriter = writer
+  return bytes
 }
 
 /** Decodes a message, or throws if the bytes are none. Calls `onUnknown` for each skipped field. */
@@ -117,7 +140,7 @@ class Decoder {
   readonly #symbols: Symbols
   readonly #onUnknown: (() => void) | undefined
   /** The field that is set, for each oneof of a message. */
-  readonly #cases = new Map<Values, Map<object, Field>>()
+  #cases: Map<Values, Map<object, Field>> | undefined
 
   constructor(bytes: Uint8Array, symbols: Symbols, onUnknown?: () => void) {
     this.#reader = new BinaryReader(bytes)
@@ -149,6 +172,7 @@ class Decoder {
 
   #listOf(field: Field, values: Values): Value[] {
     if (field.oneof !== undefined) {
+      this.#cases ??= new Map()
       const cases = this.#cases.get(values) ?? new Map<object, Field>()
       const other = cases.get(field.oneof)
       if (other !== undefined && other !== field) values.delete(other)
@@ -190,7 +214,7 @@ export function fits(field: Field, wireType: WireType): boolean {
 }
 
 export function wireTypeOf(field: Field): WireType {
-  if (field.type?.kind !== 'message') return WIRE_TYPES[scalarOf(field)] ?? WireType.Varint
+  if (field.type?.kind !== 'message') return WIRE_TYPES.get(scalarOf(field)) ?? WireType.Varint
   return field.isDelimited ? WireType.StartGroup : WireType.LengthDelimited
 }
 

@@ -10,7 +10,7 @@ import {
   member,
   parseExactJson,
 } from '../../../base/json/exact-json.ts'
-import { parseDecimal, wholeOf } from './decimal.ts'
+import { parseWhole } from './decimal.ts'
 import {
   type Enum,
   type Field,
@@ -58,25 +58,35 @@ class JsonReader {
     if (wellKnown !== undefined) return wellKnown
     if (!isExactObject(json)) throw mismatch(path, json, `an object for ${type.fullName}`)
     const values: Values = new Map()
-    const keys = new Map<object, string>()
-    for (const [key, value] of Object.entries(json)) {
+    /** The key that has set a field of each oneof. */
+    let cases: Map<object, string> | undefined
+    for (const key of Object.keys(json)) {
+      const value = json[key] ?? null
       const at = inside(path, key)
       const field = this.#fieldNamed(type, key)
       if (field === undefined) throw refusal(at, `is not in the message ${type.fullName}`)
       if (isAbsent(field, value)) continue
-      const other = keys.get(field.oneof ?? field)
+      const isAgain = values.has(field)
+      const other = isAgain
+        ? this.#keyOf(type, json, field)
+        : field.oneof && cases?.get(field.oneof)
       if (other !== undefined) {
-        const why = values.has(field)
-          ? 'is the same field'
-          : `is in the oneof ${field.oneof?.name} too`
+        const why = isAgain ? 'is the same field' : `is in the oneof ${field.oneof?.name} too`
         throw refusal(at, `cannot be set beside ${quoteForError(other)}, which ${why}`)
       }
-      keys.set(field.oneof ?? field, key)
+      if (field.oneof !== undefined) cases = (cases ?? new Map()).set(field.oneof, key)
       values.set(field, this.#field(field, value, at, depth))
     }
     const missing = membersOf(type).required.find((field) => !values.has(field))
     if (missing !== undefined) throw refusal(inside(path, missing.name), 'is required')
     return values
+  }
+
+  /** Returns the first key that sets a field. */
+  #keyOf(type: Message, json: ExactObject, field: Field): string | undefined {
+    return Object.keys(json).find(
+      (key) => this.#fieldNamed(type, key) === field && !isAbsent(field, json[key] ?? null),
+    )
   }
 
   #fieldNamed(type: Message, key: string): Field | undefined {
@@ -132,7 +142,7 @@ class JsonReader {
       }
       default: {
         const value = wholeNumberOf(text)
-        if (value !== undefined && holds(field, value)) return value
+        if (value !== undefined && holds(field, value)) return BigInt(value)
         throw mismatch(path, json, `a whole number in the range of ${typeName}`)
       }
     }
@@ -213,15 +223,15 @@ function enumOf(field: Field, type: Enum, json: ExactJson, path: string): bigint
   const number = wholeNumberOf(text)
   const known = enumValueOf(type, number === undefined ? (text ?? '') : Number(number))
   if (known !== undefined) return BigInt(known.number)
-  if (number !== undefined && !type.isClosed && holds(field, number)) return number
+  if (number !== undefined && !type.isClosed && holds(field, number)) return BigInt(number)
   const names = type.values.slice(0, 10).map(({ name }) => name)
   const list = `${names.join(', ')}${type.values.length > names.length ? ', …' : ''}`
   throw mismatch(path, json, `a value of ${type.fullName} (${list})`)
 }
 
 /** Parses an integer exactly, also from forms like `1.0` and `1e3`. */
-function wholeNumberOf(text: string | undefined): bigint | undefined {
-  return wholeOf(parseDecimal(text ?? ''), MAX_INTEGER_DIGITS)
+function wholeNumberOf(text: string | undefined): bigint | number | undefined {
+  return parseWhole(text ?? '', MAX_INTEGER_DIGITS)
 }
 
 function stringOf(json: ExactJson): string | undefined {

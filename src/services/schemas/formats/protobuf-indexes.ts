@@ -50,6 +50,9 @@ export function readIndexes(compiled: CompiledFile, data: Uint8Array): [Message,
 
 /** Returns undefined unless the data begins with the indexes of a message of the file. */
 function behindIndexes(file: ProtoFile, data: Uint8Array): [Message, Uint8Array] | undefined {
+  // The usual single zero needs no reader, which is costly to make.
+  const first = data[0] === 0 ? referableMessages(file, file)[0] : undefined
+  if (first !== undefined) return [first, data.subarray(1)]
   const reader = new BinaryReader(data)
   try {
     const length = reader.sint32()

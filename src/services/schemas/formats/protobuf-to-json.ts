@@ -1,5 +1,6 @@
 import { fromBinary, toJsonString } from '@bufbuild/protobuf'
 import type { DecodedForm } from './format.ts'
+import { JsonOutput } from './json-output.ts'
 import { byNumber, camelCase, type Field, type Message, mapOf } from './proto-file.ts'
 import { shortestFloat, textOf } from './proto-literals.ts'
 import {
@@ -16,15 +17,21 @@ import { AS_JSON, AS_STRING, WRAPPER } from './protobuf-json-types.ts'
 /** The limit on a record's JSON, in characters. Two bytes of a record can stand for a long name. */
 const MAX_JSON = 64 * 2 ** 20
 
+/** One output serves all records, since each is written without a pause. */
+const output = new JsonOutput()
+
 /**
  * Writes a message as JSON. Integers of 64 bits are strings, bytes are base64, and enums are names.
  * `standard` is the JSON mapping of proto3, in which only `Any` is a message like any other. The
  * other forms have the names that the file gives the fields, and no special well-known types.
  */
 export function jsonOf(type: Message, values: Values, form: DecodedForm = 'plain'): string {
-  const writer = new JsonWriter(form)
-  writer.message(type, values)
-  return writer.text
+  try {
+    new JsonWriter(form).message(type, values)
+    return output.end()
+  } finally {
+    output.clear()
+  }
 }
 
 /**
@@ -35,8 +42,35 @@ export function isAlwaysThere({ label, hasPresence }: Field): boolean {
   return label === 'repeated' || hasPresence === false
 }
 
+type FieldValues = readonly [Field, readonly Value[]]
+
+const zeros = new WeakMap<Message, readonly FieldValues[]>()
+const labels = new WeakMap<Field, ReturnType<typeof labelsOf>>()
+
+/** Merges the fields that are set with those that are always there. Both are sorted by number. */
+function withZeros(type: Message, set: readonly FieldValues[]): FieldValues[] {
+  const all: FieldValues[] = []
+  let at = 0
+  for (const zero of zeros.getOrInsertComputed(type, zerosOf)) {
+    while (at < set.length && set[at]![0].number <= zero[0].number) all.push(set[at++]!)
+    if (all.at(-1)?.[0] !== zero[0]) all.push(zero)
+  }
+  while (at < set.length) all.push(set[at++]!)
+  return all
+}
+
+function zerosOf(type: Message): FieldValues[] {
+  const fields = [...membersOf(type).byNumber.values()].filter(isAlwaysThere).sort(byNumber)
+  return fields.map((field) => [field, []])
+}
+
+/** Returns the JSON that stands before a field's value. */
+function labelsOf({ name, fullName, jsonName = camelCase(name) }: Field) {
+  const label = (text: string) => `${JSON.stringify(fullName ? `[${fullName}]` : text)}:`
+  return { plain: label(name), standard: label(jsonName) }
+}
+
 class JsonWriter {
-  text = ''
   readonly #form: DecodedForm
 
   constructor(form: DecodedForm) {
@@ -53,20 +87,13 @@ class JsonWriter {
     else if (wrapped) this.#value(wrapped, values.get(wrapped)?.[0])
     // An empty `Struct` stays `{}`, since `{"fields":{}}` would be read back as one with a member.
     else if (this.#form === 'sparse' || AS_JSON.has(fullName)) this.#fields(fieldsToWrite(values))
-    else {
-      const all = new Map(fieldsToWrite(values))
-      for (const field of membersOf(type).byNumber.values()) {
-        if (isAlwaysThere(field) && !all.has(field)) all.set(field, [])
-      }
-      this.#fields([...all].sort(([left], [right]) => byNumber(left, right)))
-    }
+    else this.#fields(withZeros(type, fieldsToWrite(values)))
   }
 
-  #fields(fields: readonly (readonly [Field, readonly Value[]])[]): void {
+  #fields(fields: readonly FieldValues[]): void {
     this.#items('{}', fields, ([field, list]) => {
-      const name =
-        this.#form === 'standard' ? (field.jsonName ?? camelCase(field.name)) : field.name
-      this.#write(`${JSON.stringify(field.fullName ? `[${field.fullName}]` : name)}:`)
+      const { plain, standard } = labels.getOrInsertComputed(field, labelsOf)
+      this.#write(this.#form === 'standard' ? standard : plain)
       const map = mapOf(field)
       if (map !== undefined) this.#map(map.key, map.value, list)
       else if (field.label !== 'repeated') this.#value(field, list[0])
@@ -89,22 +116,29 @@ class JsonWriter {
 
   #value(field: Field, value: Value = zeroOf(field)): void {
     const { type } = field
-    if (!(value instanceof Map)) this.#write(scalarJson(field, value))
+    if (value instanceof Uint8Array && field.typeName !== 'bytes') {
+      output.string(value, 0, value.length)
+      this.#checkLength()
+    } else if (!(value instanceof Map)) this.#write(scalarJson(field, value))
     else if (type?.kind === 'message') this.message(type, value)
   }
 
   #items<Item>(brackets: string, items: readonly Item[], write: (item: Item) => void): void {
     this.#write(brackets.charAt(0))
-    for (const [index, item] of items.entries()) {
+    for (let index = 0; index < items.length; index++) {
       if (index > 0) this.#write(',')
-      write(item)
+      write(items[index]!)
     }
     this.#write(brackets.charAt(1))
   }
 
   #write(text: string): void {
-    this.text += text
-    if (this.text.length > MAX_JSON) {
+    output.write(text)
+    this.#checkLength()
+  }
+
+  #checkLength(): void {
+    if (output.characters > MAX_JSON) {
       throw new RangeError(`the record takes more than ${MAX_JSON} characters as JSON`)
     }
   }

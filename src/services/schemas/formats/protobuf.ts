@@ -29,6 +29,8 @@ class ProtobufSchema implements ParsedSchema {
   /** The normalized text is built eagerly, so that a schema is refused if that is too long. */
   readonly normalized: string
   readonly #compiled: CompiledFile
+  /** The message that was encoded last, with its indexes. */
+  #chosen: { name: string | undefined; type: Message; indexes: Uint8Array } | undefined
 
   constructor(text: string, compiled: CompiledFile) {
     this.text = text
@@ -61,7 +63,11 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   fromJson(json: string, messageName?: string): Buffer {
-    const [type, indexes] = indexesOf(this.#compiled, messageName)
+    if (this.#chosen === undefined || this.#chosen.name !== messageName) {
+      const [type, indexes] = indexesOf(this.#compiled, messageName)
+      this.#chosen = { name: messageName, type, indexes }
+    }
+    const { type, indexes } = this.#chosen
     return Buffer.concat([indexes, encodeMessage(valuesOfJson(type, json, this.#compiled.symbols))])
   }
 
