@@ -22,6 +22,7 @@ import type {
   ValueToEncode,
 } from './schema-jobs.ts'
 import type { SchemaSource } from './schema-source.ts'
+import { DATA_START } from './wire-format.ts'
 
 // These limits bound the results, which are copied to the parent process with its unlimited heap.
 const MAX_PROBLEMS = 100
@@ -113,16 +114,22 @@ function checked(source: SchemaSource): { parsed: ParsedSchema; flaw: string | u
 
 function decoded({ source, data, lengths, form }: JobInput<'decode'>): JobResult<'decode'> {
   const schema = parser.parse(source, true)
-  const texts: (string | undefined)[] = []
-  let [at, characters] = [data.byteOffset, 0]
+  let texts = Buffer.allocUnsafe(Math.min(4 * data.length, ENOUGH_CHARACTERS))
+  const written: number[] = []
+  let [at, size] = [data.byteOffset, 0]
   for (const length of lengths) {
-    const json = jsonOf(schema, Buffer.from(data.buffer, at, length), form)
-    texts.push(json)
+    const bytes = Buffer.from(data.buffer, at + DATA_START, length - DATA_START)
+    const json = jsonOf(schema, bytes, form)
+    // A character takes up to three bytes.
+    const needed = size + 3 * (json?.length ?? 0)
+    if (needed > texts.length) texts = Buffer.concat([texts.subarray(0, size)], size + needed)
+    const count = json === undefined ? -1 : texts.write(json, size)
+    written.push(count)
     at += length
-    characters += json?.length ?? 0
-    if (characters > ENOUGH_CHARACTERS) break
+    size += Math.max(count, 0)
+    if (size > ENOUGH_CHARACTERS) break
   }
-  return texts
+  return { texts: texts.subarray(0, size), lengths: written }
 }
 
 function jsonOf(schema: ParsedSchema, bytes: Buffer, form?: DecodedForm): string | undefined {

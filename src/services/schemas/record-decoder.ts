@@ -3,11 +3,12 @@ import { RecordBatches } from './record-batches.ts'
 import { RegistryError } from './registry-error.ts'
 import type { StoredSchema } from './schema.ts'
 import type { SchemaCache } from './schema-cache.ts'
+import type { JobResult } from './schema-jobs.ts'
 import { sourceOf } from './schema-source.ts'
 import { LimitExceeded, refusal, type SchemaWorkers } from './schema-workers.ts'
 import { SkippedRecords } from './skipped-records.ts'
 import type { SubjectRights } from './subject-rights.ts'
-import { DATA_START, schemaIdOf } from './wire-format.ts'
+import { schemaIdOf } from './wire-format.ts'
 
 export interface DecoderOptions {
   readonly form?: DecodedForm
@@ -16,6 +17,8 @@ export interface DecoderOptions {
    * is skipped, so that a good record is not taken for a bad one.
    */
   readonly isStrict?: boolean
+  /** Larger jobs are cheaper, but hold a worker for longer, so they suit its only user. */
+  readonly recordsPerJob?: number
 }
 
 export interface Decoding {
@@ -28,7 +31,7 @@ export interface Decoding {
 }
 
 /** The JSON of a record, undefined if it does not fit, or why it was skipped. */
-type Result = string | undefined | Error
+type Result = Buffer | undefined | Error
 
 /**
  * Converts keys and values in Confluent's wire format to JSON, in another process. Reads the
@@ -43,13 +46,15 @@ export class RecordDecoder {
   readonly #skipped: SkippedRecords
   #sparse: RecordDecoder | undefined
 
-  constructor(cache: SchemaCache, workers: SchemaWorkers, { form, isStrict }: DecoderOptions) {
+  constructor(cache: SchemaCache, workers: SchemaWorkers, options: DecoderOptions) {
+    const { form, isStrict, recordsPerJob } = options
     this.#cache = cache
     this.#workers = workers
     this.#form = form
     this.#isStrict = isStrict ?? false
     this.#skipped = new SkippedRecords(cache.clock)
-    this.#batches = new RecordBatches(cache.clock, (...job) => this.#decode(...job))
+    const limits = { sizeOf: ({ length }: Buffer) => length, maxRecords: recordsPerJob }
+    this.#batches = new RecordBatches(cache.clock, limits, (...job) => this.#decode(...job))
   }
 
   /** A decoder like this one for the form `sparse`, whose fields all take up bytes. */
@@ -63,22 +68,53 @@ export class RecordDecoder {
    * Resolves to undefined for bytes in another format, without a known schema, not fitting it, or
    * past a limit. Calls in the same turn of the event loop share a job, which is faster.
    */
-  async toJson(
-    bytes: Buffer,
-    { topic, client = '', rights }: Decoding = {},
-  ): Promise<string | undefined> {
+  async toJson(bytes: Buffer, decoding: Decoding = {}): Promise<string | undefined> {
     const id = schemaIdOf(bytes)
-    const stored = id === undefined ? undefined : await this.#cache.ofRecord(id, topic)
+    if (id === undefined) return undefined
+    return (await this.#textsOf(id, [bytes], decoding))[0]?.toString()
+  }
+
+  /** Like `toJson` for each of the list, but looks up each schema once, and resolves to UTF-8. */
+  async allToJson(
+    list: readonly (Buffer | null)[],
+    decoding: Decoding = {},
+  ): Promise<(Buffer | undefined)[]> {
+    const placesById = new Map<number, number[]>()
+    const texts = list.map((bytes, at): Buffer | undefined => {
+      const id = bytes === null ? undefined : schemaIdOf(bytes)
+      if (id !== undefined) placesById.getOrInsertComputed(id, () => []).push(at)
+      return undefined
+    })
+    const decoded = placesById.entries().map(async ([id, places]) => {
+      const own = await this.#textsOf(
+        id,
+        places.map((at) => list[at]!),
+        decoding,
+      )
+      for (let index = 0; index < own.length; index++) texts[places[index]!] = own[index]
+    })
+    await Promise.all(decoded)
+    return texts
+  }
+
+  /** Decodes records with one id. Resolves to an empty list if no schema has the id. */
+  async #textsOf(
+    id: number,
+    records: readonly Buffer[],
+    { topic, client = '', rights }: Decoding,
+  ): Promise<(Buffer | undefined)[]> {
+    const stored = await this.#cache.ofRecord(id, topic)
     if (stored === undefined) {
       const { failure } = this.#cache
-      if (this.#isStrict && id !== undefined && failure) throw failure
-      return undefined
+      if (this.#isStrict && failure) throw failure
+      return []
     }
     if (rights !== undefined) this.#cache.readable(stored, rights)
-    const result = await this.#batches.add(client, stored, bytes.subarray(DATA_START), bytes.length)
-    if (!(result instanceof Error)) return result
-    if (this.#isStrict) throw refusal(result, `Decoding with the schema ${stored.id}`)
-    return undefined
+    return (await this.#batches.add(client, stored, records)).map((result) => {
+      if (!(result instanceof Error)) return result
+      if (this.#isStrict) throw refusal(result, `Decoding with the schema ${stored.id}`)
+      return undefined
+    })
   }
 
   /** Decodes at least one record from the start of the list, and resolves to their results. */
@@ -119,10 +155,21 @@ export class RecordDecoder {
     try {
       const source = sourceOf(this.#cache.stored, stored.subject, stored)
       const [data, lengths] = [Buffer.concat(records), records.map(({ length }) => length)]
-      return await this.#workers.run('decode', { source, data, lengths, form: this.#form }, client)
+      const job = { source, data, lengths, form: this.#form }
+      return splitTexts(await this.#workers.run('decode', job, client))
     } catch (error) {
       if (error instanceof LimitExceeded || error instanceof InvalidSchema) return error
       throw error
     }
   }
+}
+
+function splitTexts({ texts, lengths }: JobResult<'decode'>): (Buffer | undefined)[] {
+  const { buffer } = texts
+  let end = texts.byteOffset
+  return lengths.map((length) => {
+    if (length < 0) return undefined
+    end += length
+    return Buffer.from(buffer, end - length, length)
+  })
 }

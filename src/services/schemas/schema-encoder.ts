@@ -43,7 +43,8 @@ export class SchemaEncoder {
   constructor(schemas: SchemaCache, workers: SchemaWorkers, form?: JsonForm) {
     this.schemas = schemas
     this.#workers = workers
-    this.#batches = new RecordBatches(schemas.clock, (schema, values, name) =>
+    const sizeOf = ({ json }: ValueToEncode) => json.length
+    this.#batches = new RecordBatches(schemas.clock, { sizeOf }, (schema, values, name) =>
       this.#withSource(schema, 'Encoding', (source) =>
         workers.run('encode', { source, values, form }, name),
       ),
@@ -73,12 +74,11 @@ export class SchemaEncoder {
       const reason = `${schema.subject} is not Protobuf, so it has no message ${messageName}`
       throw new RegistryError(RegistryErrorCode.INVALID_REQUEST, reason)
     }
-    const add = (json: string) =>
-      this.#batches.add(client, schema, { json, messageName }, json.length)
     const encoded: Buffer[] = []
     let bytes = 0
     for (let at = 0; at < texts.length; at += MAX_RECORDS) {
-      for (const result of await Promise.all(texts.slice(at, at + MAX_RECORDS).map(add))) {
+      const values = texts.slice(at, at + MAX_RECORDS).map((json) => ({ json, messageName }))
+      for (const result of await this.#batches.add(client, schema, values)) {
         if (typeof result === 'string') throw new ValueMismatch(encoded.length, result)
         encoded.push(withSchemaId(schema.id, result))
         bytes += result.length

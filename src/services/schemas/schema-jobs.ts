@@ -55,8 +55,8 @@ interface Jobs {
     result: string
   }
   /**
-   * Converts the records that are concatenated in `data` to JSON; undefined for one that does not
-   * fit. If the output gets long, the last records are left out.
+   * Converts the records that are concatenated in `data`, each with its schema id, to JSON. If the
+   * output gets long, the last records are left out.
    */
   decode: {
     given: {
@@ -65,7 +65,8 @@ interface Jobs {
       readonly lengths: readonly number[]
       readonly form?: DecodedForm | undefined
     }
-    result: readonly (string | undefined)[]
+    /** The texts in UTF-8, concatenated. The length is -1 for a record that does not fit. */
+    result: { readonly texts: Uint8Array; readonly lengths: readonly number[] }
   }
   /** Returns each value's bytes, or why it does not fit. A large output omits the last values. */
   encode: {

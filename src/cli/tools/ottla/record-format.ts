@@ -7,19 +7,18 @@ export type Printer = (record: ReceivedRecord, exact: ReceivedRecord) => Buffer
 const PART = /(%[tkvsh]\{(?:hex|base64)\}|%d\{ms\}|%[tpokvhdsTKVH%]|\\[ntr\\]|\\x[\da-fA-F]{2})/
 
 /**
- * Returns the printer for a format string like those of kcat and rpk, or for rpk's JSON. Data from
- * records passes through `guarded`, but the format's own text does not, since it may have colours.
+ * Returns a printer for each part of a format like those of kcat and rpk, or one for rpk's JSON. Data
+ * from records passes through `guarded`, but the format's own text does not: it may have colours.
  */
-export function recordPrinter(format: string, guarded: (printer: Printer) => Printer): Printer {
+export function partPrinters(format: string, guarded: (printer: Printer) => Printer): Printer[] {
   if (format === 'rpk' || format === 'rpk-compact') {
     const indent = format === 'rpk' ? 2 : 0
-    return guarded(text((record) => `${JSON.stringify(asInRpk(record), null, indent)}\n`))
+    return [guarded(text((record) => `${JSON.stringify(asInRpk(record), null, indent)}\n`))]
   }
-  const fields = format.split(PART).map((part, at) => {
-    if (at % 2 === 0) return constant(Buffer.from(part))
+  return format.split(PART).flatMap((part, at) => {
+    if (at % 2 === 0) return part === '' ? [] : constant(Buffer.from(part))
     return part.startsWith('%') ? guarded(fieldOf(part)) : fieldOf(part)
   })
-  return (record, exact) => Buffer.concat(fields.map((field) => field(record, exact)))
 }
 
 /** Reports whether a format has `%T`, which is the timestamp in kcat. */
@@ -76,9 +75,9 @@ const FIELDS: ReadonlyMap<string, Printer> = new Map<string, Printer>([
   ['%K', text(({ key }) => key?.length ?? 0)],
   ['%V', text(({ value }) => value?.length ?? 0)],
   ['%H', text(({ headers }) => headers.length)],
-  ['%%', text(() => '%')],
-  ['\\n', text(() => '\n')],
-  ['\\r', text(() => '\r')],
-  ['\\t', text(() => '\t')],
-  ['\\\\', text(() => '\\')],
+  ['%%', constant(Buffer.from('%'))],
+  ['\\n', constant(Buffer.from('\n'))],
+  ['\\r', constant(Buffer.from('\r'))],
+  ['\\t', constant(Buffer.from('\t'))],
+  ['\\\\', constant(Buffer.from('\\'))],
 ])

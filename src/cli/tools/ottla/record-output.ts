@@ -1,14 +1,14 @@
 import { escapeControlsInLines } from '../../../base/escape-controls.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
-import { type Decoded, recordToJson, recordWithJsonValue } from '../../../client/record-json.ts'
+import { recordToJson, recordWithJsonValue } from '../../../client/record-json.ts'
 import { startWorker } from '../../../env/node/process/worker-process.ts'
 import type { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
 import { SharedSchemas } from '../../../services/schemas/shared-schemas.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { hasTopicLength, type Printer, recordPrinter } from './record-format.ts'
+import { hasTopicLength, type Printer, partPrinters } from './record-format.ts'
 
 export const recordOutputOptions = {
   decode: {
@@ -27,7 +27,10 @@ export const recordOutputOptions = {
 const KCAT_NOTE =
   "note: %T is the length of the topic's name, as in rpk; for kcat's timestamp, write %d{ms} (see docs/coming-from/kcat.md)"
 
-/** Returns a function that gives records the form that the options ask for. */
+/** The command has its worker to itself, so no other client waits for a long job. */
+const RECORDS_PER_JOB = 2_000
+
+/** Returns a function that gives records of one topic the form that the options ask for. */
 export function recordOutput(
   client: KafkaClient,
   options: ParsedOptions,
@@ -40,10 +43,10 @@ export function recordOutput(
   const isDecoded = isTerminal || options.has('decode')
   // Idle workers keep no process alive, so they need not be closed.
   const schemas = isDecoded ? new SharedSchemas(client, startWorker) : undefined
-  const decoder = schemas?.decoder()
+  const decoder = schemas?.decoder({ recordsPerJob: RECORDS_PER_JOB })
   let hasWarned = false
   return async (records) => {
-    const texts = decoder && (await Promise.all(records.map((each) => textsOf(each, decoder))))
+    const readable = decoder && (await decoded(records, decoder))
     const failure = schemas?.cache.failure
     if (failure && options.has('decode')) {
       throw new ToolFailure(
@@ -54,7 +57,10 @@ export function recordOutput(
       hasWarned = true
       complain(undecodedWarning(failure))
     }
-    return Buffer.concat(records.map((record, at) => print(record, texts?.[at])))
+    const parts: Buffer[] = []
+    for (let at = 0; at < records.length; at++)
+      print(parts, records[at]!, (readable ?? records)[at]!)
+    return Buffer.concat(parts)
   }
 }
 
@@ -62,43 +68,53 @@ export function undecodedWarning({ message }: Error): string {
   return `ottla: warning: records are not decoded, since the schemas cannot be read: ${message}`
 }
 
-async function textsOf(record: ReceivedRecord, decoder: RecordDecoder): Promise<Decoded> {
-  const asJson = (bytes: Buffer | null) =>
-    bytes === null ? undefined : decoder.toJson(bytes, { topic: record.topic })
-  return { key: await asJson(record.key), value: await asJson(record.value) }
+/** Returns the records with JSON in place of each key and value that can be decoded. */
+async function decoded(
+  records: readonly ReceivedRecord[],
+  decoder: RecordDecoder,
+): Promise<ReceivedRecord[]> {
+  const [first] = records
+  if (first === undefined) return []
+  const textsOf = (part: 'key' | 'value') =>
+    decoder.allToJson(
+      records.map((record) => record[part]),
+      { topic: first.topic },
+    )
+  const [keys, values] = await Promise.all([textsOf('key'), textsOf('value')])
+  return records.map((record, at) => ({
+    ...record,
+    key: keys[at] ?? record.key,
+    value: values[at] ?? record.value,
+  }))
 }
 
+/** Returns a function that adds the output for a record to `parts`. */
 function printerOf(
   options: ParsedOptions,
   isTerminal: boolean,
-): (record: ReceivedRecord, decoded: Decoded | undefined) => Buffer {
+): (parts: Buffer[], record: ReceivedRecord, readable: ReceivedRecord) => void {
   const shown = (bytes: Buffer) =>
     isTerminal ? Buffer.from(escapeControlsInLines(bytes.toString())) : bytes
   const line = (json: string) => shown(Buffer.from(`${json}\n`))
   const isJson = options.one('output') === 'json'
   if (options.has('json-values')) {
     if (!isJson) throw new UsageError('--json-values needs -o json')
-    return (record, decoded) => line(recordWithJsonValue(record, decoded))
+    return (parts, record, readable) => {
+      const textOf = (part: 'key' | 'value') =>
+        readable[part] === record[part] ? undefined : readable[part]?.toString()
+      parts.push(line(recordWithJsonValue(record, { key: textOf('key'), value: textOf('value') })))
+    }
   }
   const guarded =
     (print: Printer): Printer =>
     (record, exact) =>
       shown(print(record, exact))
-  const print: Printer = isJson
-    ? (record) => line(recordToJson(record))
-    : recordPrinter(options.one('format') ?? '%v\\n', guarded)
+  const printers: Printer[] = isJson
+    ? [(record) => line(recordToJson(record))]
+    : partPrinters(options.one('format') ?? '%v\\n', guarded)
   // A terminal decodes by default, but hex and Base64 show the stored bytes unless --decode.
   const isExactDecoded = options.has('decode')
-  return (record, decoded) => {
-    const readable = decoded === undefined ? record : withTexts(record, decoded)
-    return print(readable, isExactDecoded ? readable : record)
-  }
-}
-
-function withTexts(record: ReceivedRecord, { key, value }: Decoded): ReceivedRecord {
-  return {
-    ...record,
-    key: key === undefined ? record.key : Buffer.from(key),
-    value: value === undefined ? record.value : Buffer.from(value),
+  return (parts, record, readable) => {
+    for (const print of printers) parts.push(print(readable, isExactDecoded ? readable : record))
   }
 }

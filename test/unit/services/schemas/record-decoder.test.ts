@@ -13,7 +13,7 @@ async function setUp() {
   const clock = new ControllableClock(new NodeClock())
   const cluster = await clusterClient(broker.bootstrapServers, { clock, timeoutMs: 500 })
   onTestFinished(() => cluster.close())
-  const register = async (schema: string) => {
+  const register = async (schema: unknown) => {
     const body = JSON.stringify({ schema: JSON.stringify(schema) })
     await fetch(`${broker.schemaRegistryUrl}/subjects/a/versions`, { method: 'POST', body })
   }
@@ -98,4 +98,39 @@ it('a schema that is slow by itself is not tried again for each record', async (
   exceeded.mockClear()
   expect(await decode('bob', 5)).toEqual([undefined])
   expect(exceeded).not.toHaveBeenCalled()
+})
+
+it('a list looks up each id once, and shares jobs with other calls', async () => {
+  const { workers, register } = await setUp()
+  await register('int')
+  await register('long')
+  const [lookUps, jobs] = [vi.spyOn(workers.cache, 'ofRecord'), vi.spyOn(workers, 'run')]
+  const decoder = workers.decoder({ recordsPerJob: 1_000 })
+  await decoder.toJson(withFirstSchema)
+  vi.clearAllMocks()
+  const record = (id: number, ...data: number[]) => Buffer.of(0, 0, 0, 0, id, ...data)
+  const round = (at: number) => [record(1, 2 * (at % 64)), record(2, 1), record(1), null]
+  const list = Array.from({ length: 900 }, (_, at) => round(at)).flat()
+  const [before, texts, after] = await Promise.all([
+    decoder.toJson(record(1, 3)),
+    decoder.allToJson([...list, Buffer.from('plain')]),
+    decoder.toJson(record(1, 5)),
+  ])
+  const wanted = Array.from({ length: 900 }, (_, at) => [`${at % 64}`, '-1', undefined, undefined])
+  expect(texts.map((text) => text?.toString())).toEqual([...wanted.flat(), undefined])
+  expect([before, after]).toEqual(['-2', '-3'])
+  expect(lookUps).toHaveBeenCalledTimes(4)
+  // The lists need three jobs. A single record has its own if the schemas are read again meanwhile.
+  expect(jobs.mock.calls.length).toBeLessThanOrEqual(5)
+  expect(await decoder.allToJson([record(9, 2)])).toEqual([undefined])
+})
+
+it('records whose JSON is too long for one job all arrive', async () => {
+  const { workers, register } = await setUp()
+  const symbol = 'S'.repeat(100_000)
+  await register({ type: 'enum', name: 'E', symbols: ['A', symbol] })
+  const list = Array.from({ length: 120 }, (_, at) => Buffer.of(0, 0, 0, 0, 1, 2 * (at % 2)))
+  const texts = await workers.decoder().allToJson(list)
+  const wanted = (at: number) => (at % 2 === 0 ? '"A"' : `"${symbol}"`)
+  expect(texts.map((text, at) => text?.toString() === wanted(at))).toEqual(Array(120).fill(true))
 })

@@ -105,7 +105,7 @@ it('refuses a job at the limit of memory, and runs the next one', async () => {
 it('a stream of records does not keep a large schema of the same client waiting', async () => {
   const { workers, describe } = setUp()
   const order: string[] = []
-  const job = { source: avro('"int"'), data: Buffer.of(2), lengths: [1] }
+  const job = { source: avro('"int"'), data: Buffer.of(0, 0, 0, 0, 1, 2), lengths: [6] }
   const decode = () => workers.run('decode', job, 'a').then(() => order.push('record'))
   const large = () => describe(avro('"long"'.padEnd(100)), 'a').then(() => order.push('schema'))
   await Promise.all([decode(), large(), decode()])
