@@ -125,11 +125,13 @@ export class Producer {
   readonly #transaction: TransactionContext | undefined
   readonly #partitioner: Partitioner
   readonly #queues = new Map<string, Queue>()
+  #lastQueue: Queue | undefined
   readonly #busy = new Set<number>()
   #leaders = new Map<string, Leaders>()
   #producer: ProducerIdentity | undefined
   #cancelled: Error | undefined
   #ready: Promise<void> | undefined
+  #isPrepared = false
   #queuedBytes = 0
   #isScheduled = false
   /** Bytes queued since the last turn of the event loop. */
@@ -156,6 +158,7 @@ export class Producer {
   async send(record: RecordToSend): Promise<{ readonly delivery: Promise<Position> }> {
     const leaders = this.#leaders.get(record.topic) ?? (await this.#leadersOf(record.topic))
     await this.#prepared()
+    this.#isPrepared = true
     while (this.#isFull) await this.#progress()
     const queue = this.#queueFor(record, leaders)
     const delivery = new Promise<Position>((delivered, failed) => {
@@ -164,6 +167,18 @@ export class Producer {
     // Yields to the event loop, which could not send anything otherwise.
     if (this.#turnBytes > this.#options.batchBytes) await endOfTurn(this.#client.world.clock)
     return { delivery }
+  }
+
+  /**
+   * Like `send`, without its promises. Returns false, and does nothing, if the record has to wait.
+   * The callbacks must not throw or use the producer.
+   */
+  trySend(record: RecordToSend, delivered: Queued['delivered'], failed: Queued['failed']): boolean {
+    const leaders = this.#leaders.get(record.topic)
+    const hasRoom = !this.#isFull && this.#turnBytes <= this.#options.batchBytes
+    if (leaders === undefined || !this.#isPrepared || !hasRoom) return false
+    this.#enqueue(this.#queueFor(record, leaders), record, delivered, failed)
+    return true
   }
 
   /** Like `send`, for many records with one `delivery`, which settles after the last record. */
@@ -234,7 +249,10 @@ export class Producer {
       const reason = `${topic} has no partition ${partition}, only ${partitionCount}`
       throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
     }
-    const queue = this.#queueOf({ topic, partition })
+    const last = this.#lastQueue
+    const isSame = last?.partition === partition && last.topic === topic
+    const queue = isSame ? last : this.#queueOf({ topic, partition })
+    this.#lastQueue = queue
     if (queue.broken !== undefined) throw queue.broken
     return queue
   }

@@ -18,6 +18,8 @@ export interface CsvOptions extends CsvHints {
   readonly padsRows: boolean
   /** What to do with a last row that looks like totals. Undefined refuses it. */
   readonly totalRow: 'send' | 'skip' | undefined
+  /** The column whose JSON each value has as `keyJson`, if one has exactly this name. */
+  readonly keyField?: string | undefined
   /** Tells the user of lines that are left out, or may not be meant as records. */
   readonly note: (text: string) => void
 }
@@ -72,6 +74,7 @@ interface Column {
   readonly label: string | undefined
   readonly name: string
   readonly isNumber: boolean
+  readonly isKey: boolean
 }
 
 class Table {
@@ -97,10 +100,10 @@ class Table {
       else if (isHeader(row, this.#columns)) this.#repeatedHeaders++
       else {
         const held = this.#total
-        if (held) yield { text: this.#objectOf(held, this.#columns), line: held.line }
+        if (held) yield this.#objectOf(held, this.#columns)
         this.#total =
           this.#options.totalRow !== 'send' && TOTAL.test(firstCell(row)) ? row : undefined
-        if (!this.#total) yield { text: this.#objectOf(row, this.#columns), line: row.line }
+        if (!this.#total) yield this.#objectOf(row, this.#columns)
       }
     }
   }
@@ -142,10 +145,11 @@ class Table {
       name,
       label: name === '' && !hasLabels ? undefined : `${JSON.stringify(name)}:`,
       isNumber: numbers.includes(name),
+      isKey: name !== '' && name === this.#options.keyField,
     }))
   }
 
-  #objectOf(row: CsvRow, columns: readonly Column[]): string {
+  #objectOf(row: CsvRow, columns: readonly Column[]): JsonValue {
     const { cells, line } = row
     const isShort = cells.length < columns.length && !this.#options.padsRows
     if (isShort || widthOf(row) > columns.length) {
@@ -158,10 +162,14 @@ class Table {
       )
     }
     const members: string[] = []
-    for (const [at, { label, name, isNumber }] of columns.entries()) {
+    let keyJson: string | undefined
+    for (let at = 0; at < columns.length; at++) {
+      const { label, name, isNumber, isKey } = columns[at]!
       const cell = cells[at] ?? ''
       if (label !== undefined) {
-        members.push(label + (isNumber ? this.#numberOf(cell, name, line) : JSON.stringify(cell)))
+        const json = isNumber ? this.#numberOf(cell, name, line) : JSON.stringify(cell)
+        if (isKey) keyJson = json
+        members.push(label + json)
       } else if (cell.trim() !== '') {
         throw new UnreadableInput(
           `line ${line} has ${shown(cell)} in column ${at + 1}, which has no name in the header in ` +
@@ -173,7 +181,7 @@ class Table {
     if (!this.#hasNotedComma) this.#noteDecimalComma(row, columns)
     // An empty first column without a name is a spreadsheet's margin, and is dropped.
     if (members[0] === '"":""') members.shift()
-    return `{${members.join(',')}}`
+    return { text: `{${members.join(',')}}`, line, keyJson }
   }
 
   #numberOf(cell: string, name: string, line: number): string {

@@ -1,3 +1,4 @@
+import { atOnce } from '../../base/steps.ts'
 import type { CsvOptions } from './csv-objects.ts'
 import { BINARY, detectEncoding, type Encoded, textOf } from './encoding.ts'
 import { UnreadableInput } from './input-error.ts'
@@ -10,7 +11,7 @@ import {
   tellsFormat,
 } from './input-format.ts'
 import { checkJson, type JsonValue, jsonValues } from './json-values.ts'
-import { keyInField } from './key-field.ts'
+import { keyInField, keyOfJson } from './key-field.ts'
 import { linesOf } from './lines.ts'
 import { peek } from './peek.ts'
 import { isConsumedRecord, type RecordInPartition, recordOfJson } from './record-json.ts'
@@ -27,7 +28,7 @@ export interface InputOptions {
   readonly hasRecords: boolean
   readonly keySeparator: string | undefined
   readonly keyField: string | undefined
-  readonly csv: Omit<CsvOptions, 'likelyDelimiter' | 'note'>
+  readonly csv: Omit<CsvOptions, 'likelyDelimiter' | 'note' | 'keyField'>
   readonly note: CsvOptions['note']
 }
 
@@ -69,7 +70,8 @@ export async function* inputRecords(
     if (!isSure) refuseJsonAsTable(head)
     const { csvObjects } = await import('./csv-objects.ts')
     const likelyDelimiter = format === 'tsv' ? '\t' : undefined
-    values = csvObjects(chunks, { ...options.csv, likelyDelimiter, note: options.note })
+    const { csv, note, keyField } = options
+    values = csvObjects(chunks, { ...csv, likelyDelimiter, note, keyField })
   }
   let isChecked = isSure || format.endsWith('sv')
   let hasNotedKey = false
@@ -150,12 +152,15 @@ function lineParser({ keySeparator }: InputOptions): ReturnType<typeof recordPar
   })
 }
 
-function jsonRecord({ text, line }: JsonValue, options: InputOptions): InputRecord {
+function jsonRecord({ text, line, keyJson: known }: JsonValue, options: InputOptions): InputRecord {
   const { hasRecords, keyField } = options
   if (hasRecords) return { line, ...inLine(line, () => recordOfJson(text, AS_VALUE)) }
   const value = Buffer.from(text)
   if (keyField === undefined) return { key: null, value, line }
-  return { value, line, ...inLine(line, () => keyInField(text, keyField)) }
+  const { key, keyJson } = inLine(line, () =>
+    known === undefined ? keyInField(text, keyField) : atOnce(keyOfJson(known)),
+  )
+  return { value, line, key, keyJson }
 }
 
 function* mapped<From, To>(items: Iterable<From>, convert: (item: From) => To): Generator<To> {

@@ -9,6 +9,8 @@ export interface JsonValue {
   readonly text: string
   /** The line on which the value begins. */
   readonly line: number
+  /** The JSON of the key's field, if the reader has it at hand. */
+  readonly keyJson?: string | undefined
 }
 
 /** The longest JSON value, which also limits how deeply a value can nest. */

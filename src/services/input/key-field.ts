@@ -16,7 +16,11 @@ export function keyInField(json: string, path: string): KeyInField {
 }
 
 export function* keyInSteps(json: string, path: string): Steps<KeyInField> {
-  const keyJson = yield* fieldOf(json, path)
+  return yield* keyOfJson(yield* fieldOf(json, path))
+}
+
+/** Takes a key from the JSON of its field. Throws `InputError`. */
+export function* keyOfJson(keyJson: string): Steps<KeyInField> {
   // An empty string counts as no key, since a table such as CSV has no other way to say that.
   return { key: keyJson === '""' ? null : yield* bytesInSteps(keyJson), keyJson }
 }

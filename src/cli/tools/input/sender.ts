@@ -1,7 +1,7 @@
 import { countWithNoun } from '../../../base/plural.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
-import { Producer, type ProducerOptions } from '../../../client/producer.ts'
+import { Producer, type ProducerOptions, type RecordToSend } from '../../../client/producer.ts'
 import type { InputRecord } from '../../../services/input/input-records.ts'
 import { type Placement, partitionOf } from '../../../services/input/record-options.ts'
 
@@ -11,6 +11,7 @@ export type SenderOptions = Placement & Pick<ProducerOptions, 'acks' | 'codec' |
 const BUFFER_BYTES = 2 * 1024 * 1024
 /** A record of this size is waited for, so that none is sent after one that is too large. */
 const LARGE_BYTES = 512 * 1024
+const NO_HEADERS: NonNullable<InputRecord['headers']> = []
 
 /** Sends the records of an input to a topic, and keeps account of them. */
 export class Sender {
@@ -43,25 +44,30 @@ export class Sender {
     for (const record of records) partitionOf(record, this.#options, this.#partitionCount)
   }
 
-  /** Sends a checked record, and resolves when there is room for more. A fault sets `failure`. */
-  async send(record: InputRecord): Promise<void> {
-    const { line, key, value, headers = [], timestampMs } = record
+  /**
+   * Sends a checked record. Returns a promise if there is no room for more until it resolves. A
+   * fault sets `failure`.
+   */
+  send(record: InputRecord): Promise<void> | undefined {
+    const { line, key, value, headers = NO_HEADERS, timestampMs } = record
     const { topic } = this.#options
     const partition = partitionOf(record, this.#options, this.#partitionCount ?? 0)
+    const delivered = () => {
+      this.count++
+      this.#lastSentLine = Math.max(this.#lastSentLine, line)
+    }
     const failed = (error: unknown) => {
       this.#failedCount++
       if (this.failure === undefined || line < this.failure.line) this.failure = { line, error }
     }
     const isLarge = (key?.length ?? 0) + (value?.length ?? 0) > LARGE_BYTES
     const plain = { topic, partition, key, value, headers }
-    const { delivery } = await this.#producer.send(
-      timestampMs === undefined ? plain : { ...plain, timestampMs },
-    )
-    delivery.then(() => {
-      this.count++
-      this.#lastSentLine = Math.max(this.#lastSentLine, line)
-    }, failed)
-    if (isLarge) await this.flush()
+    const whole: RecordToSend = timestampMs === undefined ? plain : { ...plain, timestampMs }
+    if (!isLarge && this.#producer.trySend(whole, delivered, failed)) return undefined
+    return this.#producer.send(whole).then(({ delivery }) => {
+      delivery.then(delivered, failed)
+      return isLarge ? this.flush() : undefined
+    })
   }
 
   flush(): Promise<void> {

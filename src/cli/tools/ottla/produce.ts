@@ -207,7 +207,8 @@ async function sendAll(
     // All that has been read is checked first, so that a refused copy leaves nothing behind.
     await sender.check(records)
     for (const record of records) {
-      await sender.send(record)
+      const room = sender.send(record)
+      if (room !== undefined) await room
       if (sender.failure !== undefined) return
       resumption.noteSent(record)
     }

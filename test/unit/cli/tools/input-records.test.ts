@@ -451,3 +451,12 @@ it.each([
   }
   expect(await readChunks(name, endless())).toMatchObject({ records: [{ line: 1 }], failure })
 })
+
+it.each(['', ' --numbers id'])('a column gives the key that its JSON would%s', async (option) => {
+  const ids = option === '' ? ['a', '', '"b""\\\n"', ' é😀 ', 'null'] : ['1.50', '', ' -7 ']
+  const table = `name,id\n${ids.map((id) => `x,${id}\n`).join('')}`
+  const { records, values } = await read(`a.csv --key-field id${option}`, table)
+  const again = await read('a.jsonl --key-field id', values.join('\n'))
+  expect(records).toHaveLength(ids.length)
+  expect(records.map(({ key }) => key)).toEqual(again.records.map(({ key }) => key))
+})
