@@ -11,7 +11,9 @@ const GAP = '  '
 const MEASURED_ROWS = 1_000
 /** A cell is not cut below the width of a timestamp, nor padded beyond `WIDEST`. */
 const [NARROWEST, WIDEST] = [24, 120]
+const SPACES = Array.from({ length: WIDEST + 1 }, (_, length) => ' '.repeat(length))
 
+const NOT_PLAIN = /[^ -~]/
 const WIDE =
   /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/u
 const WITHOUT_WIDTH = /[\p{Mn}\p{Me}\p{Cf}]/u
@@ -75,15 +77,19 @@ export class TablePrinter implements Printer {
   }
 
   #line(row: readonly ExactJson[]): string {
-    const cells = (this.#layout ?? []).map(({ width, isNumeric, isCut }, at) => {
-      const value = row[at] ?? null
+    let line = ''
+    let at = 0
+    for (const { width, isNumeric, isCut } of this.#layout ?? []) {
+      if (at > 0) line += GAP
+      const value = row[at++] ?? null
       const text = isCut ? this.#cut(textOf(value), width) : textOf(value)
       const shown = value === null ? this.#style.dim(text) : text
-      const padding = ' '.repeat(Math.max(0, width - widthOf(text)))
-      if (isNumeric) return padding + shown
-      return at === row.length - 1 ? shown : shown + padding
-    })
-    return cells.join(GAP)
+      const own = value instanceof JsonNumber ? text.length : widthOf(text)
+      const padding = SPACES[Math.max(0, width - own)] ?? ' '.repeat(width - own)
+      if (isNumeric) line += padding + shown
+      else line += at === row.length ? shown : shown + padding
+    }
+    return line
   }
 
   #cut(text: string, width: number): string {
@@ -108,11 +114,14 @@ export function planPrinter(): Printer {
 }
 
 function textOf(value: ExactJson): string {
-  return value === null ? 'NULL' : escapeControls(cellText(value))
+  if (value === null) return 'NULL'
+  if (value instanceof JsonNumber) return value.text
+  const text = cellText(value)
+  return NOT_PLAIN.test(text) ? escapeControls(text) : text
 }
 
 function widthOf(text: string): number {
-  if (!/[^ -~]/.test(text)) return text.length
+  if (!NOT_PLAIN.test(text)) return text.length
   let width = 0
   for (const character of text)
     width += WITHOUT_WIDTH.test(character) ? 0 : WIDE.test(character) ? 2 : 1

@@ -10,7 +10,7 @@ import { withDialectAdvice } from '../engine/other-dialects.ts'
 import { foldName } from '../engine/quoting.ts'
 import type { SqlText } from '../engine/sql-text.ts'
 import { tokensOf } from '../engine/tokens.ts'
-import { exactValue, typeText } from '../engine/values.ts'
+import { exactRows, typeText } from '../engine/values.ts'
 import { type SchemaFinder, schemasInCluster } from '../topics/schema-finder.ts'
 import { Statement } from './statement.ts'
 import { definesQuery, isQuery, namesIn, refuseStatement } from './statement-tokens.ts'
@@ -134,10 +134,9 @@ export class Session {
       const names = uniqueNames(result.columnNames())
       if (hasRows)
         sink.columns(types.map((type, at) => ({ name: names[at] ?? '', type: typeText(type) })))
-      for await (const rows of result.yieldRows()) {
+      for await (const chunk of result) {
         signal?.throwIfAborted()
-        if (hasRows)
-          await sink.rows(rows.map((row) => row.map((value, at) => exactValue(value, types[at]))))
+        if (hasRows) await sink.rows(exactRows(chunk, types))
       }
     } finally {
       result.closeSync()

@@ -1,4 +1,4 @@
-import type { DuckDBType, DuckDBValue } from '@duckdb/node-api'
+import type { DuckDBDataChunk, DuckDBType, DuckDBValue } from '@duckdb/node-api'
 import {
   type ExactJson,
   exactText,
@@ -10,13 +10,39 @@ import {
 import type { Json } from '../../../base/json/json.ts'
 import { shortestFloat } from '../../schemas/formats/proto-literals.ts'
 import { loadDuckDb } from './duckdb.ts'
+import { isoOfMicros, isoText } from './timestamp-text.ts'
+
+/** Converts a part of a result. It reads by columns, as the library is slow to change between them. */
+export function exactRows(chunk: DuckDBDataChunk, types: readonly DuckDBType[]): ExactJson[][] {
+  const rows = Array.from({ length: chunk.rowCount }, () => new Array<ExactJson>(types.length))
+  for (const [at, type] of types.entries()) {
+    const vector = chunk.getColumnVector(at)
+    const convert = converterOf(type)
+    for (let row = 0; row < rows.length; row++) rows[row]![at] = convert(vector.getItem(row))
+  }
+  return rows
+}
+
+/** Returns `exactValue` for one type. Timestamps skip its search for their class. */
+function converterOf(type: DuckDBType): (value: DuckDBValue) => ExactJson {
+  const { DuckDBTypeId, DuckDBTimestampValue, DuckDBTimestampTZValue } = loadDuckDb()
+  const other = (value: DuckDBValue) => exactValue(value, type)
+  if (type.typeId === DuckDBTypeId.TIMESTAMP || type.typeId === DuckDBTypeId.TIMESTAMP_TZ) {
+    const zone = type.typeId === DuckDBTypeId.TIMESTAMP ? '' : 'Z'
+    return (value) =>
+      value instanceof DuckDBTimestampValue || value instanceof DuckDBTimestampTZValue
+        ? isoOfMicros(value.micros, zone)
+        : other(value)
+  }
+  return other
+}
 
 /**
  * Converts a value of a result without loss. Numbers keep their digits, which `exactText` writes.
  * Times are ISO 8601, with `Z` if they have a zone. Structs and maps are objects. Blobs, intervals,
  * NaN and the like are the texts of DuckDB.
  */
-export function exactValue(value: DuckDBValue, type: DuckDBType | undefined): ExactJson {
+function exactValue(value: DuckDBValue, type: DuckDBType | undefined): ExactJson {
   if (value === null || typeof value === 'boolean') return value
   if (typeof value === 'string') return type?.alias === 'JSON' ? parsedOrText(value) : value
   if (typeof value === 'bigint') return new JsonNumber(String(value))
@@ -35,9 +61,7 @@ export function exactValue(value: DuckDBValue, type: DuckDBType | undefined): Ex
   if (value instanceof duckdb.DuckDBDateValue && !value.isFinite) {
     return value.days < 0 ? '-infinity' : 'infinity'
   }
-  if (value instanceof duckdb.DuckDBTimestampTZValue) {
-    return isoText(String(new duckdb.DuckDBTimestampValue(value.micros)), 'Z')
-  }
+  if (value instanceof duckdb.DuckDBTimestampTZValue) return isoOfMicros(value.micros, 'Z')
   if (value instanceof duckdb.DuckDBTimestampTZNanosecondsValue) {
     return isoText(String(new duckdb.DuckDBTimestampNanosecondsValue(value.nanos)), 'Z')
   }
@@ -89,10 +113,6 @@ function isExactAsDouble(text: string): boolean {
   if (/^-?\d+$/.test(text)) return Number.isSafeInteger(Number(text))
   const digitsOf = (number: string) => number.replace(/e.*|\D/gi, '').replace(/^0+|(?<!0)0+$/g, '')
   return digitsOf(text) === digitsOf(String(Number(text)))
-}
-
-function isoText(text: string, zone: string): string {
-  return text.replace(/^(\d+-\d\d-\d\d) (\d\S+)$/, `$1T$2${zone}`)
 }
 
 function parsedOrText(json: string): ExactJson {
