@@ -118,18 +118,14 @@ class FileSink implements SinkTask {
     })
   }
 
+  putFirst(records: readonly SinkRecord[]): Promise<void> {
+    return withCause(this.#context, () => this.#addAll(records))
+  }
+
   put({ records, positions }: SinkBatch): Promise<Position[]> {
     return withCause(this.#context, async () => {
       const nowMs = this.#context.clock.now()
-      for (const record of records) {
-        const error = this.#add(record)
-        if (error !== undefined) await this.#reject(record, error)
-        const isOver = this.#openBytes + this.#endedBytes > this.#maxWaitingBytes
-        if (isOver) this.#endLargest()
-        const areMany =
-          this.#ended.length >= ENDED_AT_ONCE || this.#endedPlanBytes >= MAX_PLAN_BYTES
-        if (isOver || areMany) await this.#storeEnded()
-      }
+      await this.#addAll(records)
       for (const position of positions) this.#filesOf(position).advance(position.offset)
       const all = this.#all()
       for (const files of all) files.endIfDue(nowMs)
@@ -163,6 +159,17 @@ class FileSink implements SinkTask {
     const files = new PartitionFiles(place, this.#rules, recovery?.first ?? end, recovery)
     this.#topics.getOrInsertComputed(topic, () => new Map()).set(partition, files)
     return files
+  }
+
+  async #addAll(records: readonly SinkRecord[]): Promise<void> {
+    for (const record of records) {
+      const error = this.#add(record)
+      if (error !== undefined) await this.#reject(record, error)
+      const isOver = this.#openBytes + this.#endedBytes > this.#maxWaitingBytes
+      if (isOver) this.#endLargest()
+      const areMany = this.#ended.length >= ENDED_AT_ONCE || this.#endedPlanBytes >= MAX_PLAN_BYTES
+      if (isOver || areMany) await this.#storeEnded()
+    }
   }
 
   /** Adds a record to its file, or returns the error if it is a bad record. */

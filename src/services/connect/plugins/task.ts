@@ -194,6 +194,11 @@ export interface SinkTask {
    * Resolves to the positions below which everything is stored, which are then committed.
    */
   put(batch: SinkBatch): Promise<readonly Position[]>
+  /**
+   * Takes the next records of a batch before its `put`, which gets the others. The sink may store
+   * them, since the dead letters of all earlier records are stored.
+   */
+  putFirst?(records: readonly SinkRecord[]): Promise<void>
   /** Begins the next batch, if the sink can take it one record at a time. */
   draft?(): SinkDraft | undefined
   close(): Promise<void>

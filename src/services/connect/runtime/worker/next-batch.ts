@@ -4,7 +4,13 @@ import type { SinkRecord } from '../../data/record.ts'
 import type { SinkDraft, SinkTask } from '../../plugins/task.ts'
 import type { Conversion } from './conversion.ts'
 
-/** Gathers a batch in the sink's draft, or else in a list. */
+/**
+ * The most records that wait for a sink with `putFirst`. So few are garbage before the next
+ * collection, which would copy those of a whole batch twice.
+ */
+export const PIECE_RECORDS = 128
+
+/** Gathers a batch in the sink's draft, or else in a list, which some sinks take in pieces. */
 export class NextBatch {
   readonly #sink: SinkTask
   readonly #conversion: Conversion
@@ -26,6 +32,15 @@ export class NextBatch {
       this.#draft = undefined
       this.#others.push(record)
     }
+  }
+
+  get hasPiece(): boolean {
+    const isFirst = this.#sink.putFirst !== undefined && this.#drafted.length === 0
+    return isFirst && this.#others.length >= PIECE_RECORDS
+  }
+
+  async putPiece(): Promise<void> {
+    await this.#sink.putFirst?.(this.#others.splice(0))
   }
 
   async put(positions: readonly Position[]): Promise<readonly Position[]> {

@@ -189,6 +189,9 @@ class SinkRun {
         }
         reporter.counts.read++
         reporter.counts.bytes += (raw.key?.length ?? 0) + (raw.value?.length ?? 0)
+        if (!batch.hasPiece) continue
+        await Promise.all(letters.splice(0))
+        await batch.putPiece()
       }
     }
     await Promise.all(letters)

@@ -27,6 +27,7 @@ import type {
 import { countsIn } from '../../../../../src/services/connect/runtime/description.ts'
 import { offsetsOf, resetOffsets } from '../../../../../src/services/connect/runtime/offsets.ts'
 import { taskSettingsOf } from '../../../../../src/services/connect/runtime/prepare.ts'
+import { PIECE_RECORDS } from '../../../../../src/services/connect/runtime/worker/next-batch.ts'
 import { workWith } from '../../../../../src/services/connect/runtime/worker/work.ts'
 import { Writer } from '../../../../../src/services/connect/runtime/writer.ts'
 import { validate } from '../../../../../src/services/connect/validation/validate.ts'
@@ -71,7 +72,7 @@ async function run(
   await workWith({ http: nodeHttp, openStore: openObjectStore, load: async () => plugin })(
     {
       ...{ jobId: '1', plan, limits: LIMITS, secrets: [[REFERENCE, 'swordfish']] },
-      ...{ counts: countsIn({}), logLevel: 'INFO', topicsVersion: '1' },
+      ...{ counts: countsIn({}), logLevel: 'INFO', topicsVersion: '1', maxMemoryBytes: 2 ** 30 },
     },
     {
       ...{ client, signal, mayRead: async () => true, onNotice: () => undefined },
@@ -517,6 +518,46 @@ describe('a sink', () => {
     ])
     expect(await broker.records(`${name}-dead`)).toHaveLength(1)
     expect(await groupOffset(name)).toBe(4)
+  })
+
+  describe('that takes a batch in pieces', () => {
+    const VALUES = Array.from({ length: 2 * PIECE_RECORDS + 5 }, (_, at) => `${at}`).with(3, 'bad')
+
+    function runInPieces(name: string, config: Config, got: number[][]) {
+      const stopping = new AbortController()
+      const putFirst = async (records: SinkBatch['records']) => {
+        if (records.length > 0) got.push(records.map(({ origin }) => origin.offset))
+      }
+      const put = async ({ records, positions }: SinkBatch) => {
+        await putFirst(records)
+        if (positions[0]?.offset === VALUES.length) stopping.abort()
+        return positions
+      }
+      const sink = async () => ({ open: async () => [], putFirst, put, close: async () => {} })
+      const json = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'false' }
+      const all = { name, 'connector.class': 'Lines', topics: name, ...json, ...config }
+      return run(all, { sink }, stopping.signal)
+    }
+
+    it('gets each good record once and in order', async () => {
+      await broker.produce('pieces', VALUES)
+      const got: number[][] = []
+      await runInPieces('pieces', deadLettersIn('pieces-dead'), got)
+      expect(got.map(({ length }) => length)).toEqual([PIECE_RECORDS, PIECE_RECORDS, 4])
+      expect(got.flat()).toEqual([...VALUES.keys()].toSpliced(3, 1))
+      expect(await broker.records('pieces-dead')).toHaveLength(1)
+      expect(await groupOffset('pieces')).toBe(VALUES.length)
+    })
+
+    it('gets no piece before the dead letters of its records are stored', async () => {
+      await broker.produce('held-pieces', VALUES)
+      // A compacted topic refuses a record without a key.
+      await broker.createTopics([{ name: 'held-dead', configs: { 'cleanup.policy': 'compact' } }])
+      const got: number[][] = []
+      const result = runInPieces('held-pieces', deadLettersIn('held-dead'), got)
+      await expect(result).rejects.toThrow('takes no record without a key')
+      expect(got).toEqual([])
+    })
   })
 
   it('reads an aborted record with read_uncommitted', async () => {
