@@ -93,6 +93,7 @@ export class ConnectorKind implements JobKind {
       topicsVersion: storedConnector(current.definition).topicsVersion,
     })
     const kept = new KeptNotices(job, last, storedNotices(job.name, last), EARLIER)
+    const maxMemoryBytes = config.get(LIMIT_KEYS.memory)
     const worker = new Worker<ConnectorTypes>({
       script,
       title: `connector ${job.name}`,
@@ -100,6 +101,7 @@ export class ConnectorKind implements JobKind {
         jobId: job.id,
         plan,
         limits,
+        maxMemoryBytes,
         secrets,
         referredKeys,
         counts: countsIn(last),
@@ -108,7 +110,7 @@ export class ConnectorKind implements JobKind {
       client,
       rights,
       logger: env.logger,
-      maxMemoryBytes: config.get(LIMIT_KEYS.memory),
+      maxMemoryBytes,
       memoryKey: LIMIT_KEYS.memory,
       variables: variablesFor(limits.lendsAwsCredentials),
       isLean: true,

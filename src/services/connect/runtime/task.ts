@@ -37,6 +37,8 @@ export interface Task extends LiveSettings {
   readonly jobId: string
   readonly plan: TaskSettings
   readonly limits: Limits
+  /** The memory limit of the connector's process. */
+  readonly maxMemoryBytes: number
   readonly secrets: Secrets
   readonly referredKeys: readonly string[]
   /** The counts that the previous process reported last. */

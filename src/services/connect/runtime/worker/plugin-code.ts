@@ -1,3 +1,4 @@
+import { MIB } from '../../../../config/keys/row.ts'
 import { expectShortLivedObjects } from '../../../../env/node/memory/heap-room.ts'
 import { ConnectError } from '../../errors.ts'
 import { s3Sink } from '../../files/definition.ts'
@@ -5,10 +6,14 @@ import { confluentPostgresSink, postgresSink } from '../../postgres/sink/definit
 import { postgresSource } from '../../postgres/source/definition.ts'
 import type { WorkerDependencies } from './run.ts'
 
+/** With room for its heap, the source takes about 200 MiB. Under a lower limit it does without. */
+const ROOMY_BYTES = 384 * MIB
+
 /** Loads the code of one connector, with its driver, and no other. */
-export const loadPlugin: WorkerDependencies['load'] = async (className) => {
+export const loadPlugin: WorkerDependencies['load'] = async (className, maxMemoryBytes) => {
   switch (className) {
     case postgresSource.className:
+      if (maxMemoryBytes >= ROOMY_BYTES) expectShortLivedObjects()
       return { source: (await import('../../postgres/source/task.ts')).startPostgresSource }
     case s3Sink.className:
       return { sink: (await import('../../files/task.ts')).startS3Sink }

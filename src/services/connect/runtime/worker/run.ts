@@ -14,7 +14,10 @@ import type { UsedTopics } from './used-topics.ts'
 export interface WorkerDependencies {
   readonly http: Pick<Http, 'client'>
   readonly openStore: OpenObjectStore
-  load(className: string): Promise<{ source: StartSource } | { sink: StartSink }>
+  load(
+    className: string,
+    maxMemoryBytes: number,
+  ): Promise<{ source: StartSource } | { sink: StartSink }>
 }
 
 /** What the parts of a connector's process share. */

@@ -54,7 +54,7 @@ async function runConnector(
   const [writer, { clusterId }, plugin] = await Promise.all([
     Writer.takeOver(client, name, codecOf(connector.config), task.counts.written > 0),
     client.withRetries(() => client.metadata([])),
-    dependencies.load(connector.className),
+    dependencies.load(connector.className, task.maxMemoryBytes),
   ])
   const used = new UsedTopics(writer.entries, task.topicsVersion)
   onNotice(({ logLevel, topicsVersion }) => {
