@@ -97,8 +97,10 @@ async function ownCertificate(host: string, settings: ClusterSpec['settings']) {
   // The module is imported on demand, since few tests use TLS.
   const { selfSigned } = await import('../../security/self-signed.ts')
   const names = [...new Set([host, 'localhost', '127.0.0.1', '::1'])]
-  // A cipher suite of TLS 1.2 names the type of the key, and lists of them are written for RSA.
-  const hasSuites = settings.some(({ key }) => key.endsWith('ssl.cipher.suites'))
+  // A cipher suite of TLS 1.2 names the type of the key, and most lists of them are for RSA.
+  const needsRsa = settings.some(
+    ({ key, value }) => key.endsWith('ssl.cipher.suites') && !value.includes('ECDSA'),
+  )
   // Clients check the certificate by the machine's clock.
-  return selfSigned(names, machineNow(), hasSuites ? 'rsa' : 'ec')
+  return selfSigned(names, machineNow(), needsRsa ? 'rsa' : 'ec')
 }

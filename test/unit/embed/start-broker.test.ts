@@ -449,10 +449,12 @@ describe('tls and users', () => {
     const suites = { 'ssl.cipher.suites': ciphers, 'ssl.enabled.protocols': 'TLSv1.2' }
     const [one, other] = [await started({ tls: true }), await started({ tls: true })]
     const withSuites = await started({ tls: true, properties: suites })
+    const forEcdsa = { ...suites, 'ssl.cipher.suites': 'ECDHE-ECDSA-AES128-GCM-SHA256' }
+    const withEcdsa = await started({ tls: true, properties: forEcdsa })
     const keyOf = ({ ca }: EmbeddedBroker) => new X509Certificate(ca!).publicKey
     expect(keyOf(one).asymmetricKeyType).toBe('ec')
     expect(keyOf(one).equals(keyOf(other))).toBe(false)
-    for (const { host, port, ca } of [one, withSuites]) {
+    for (const { host, port, ca } of [one, withSuites, withEcdsa]) {
       // Clients check the signature of a certificate only if they are strict.
       expect(new X509Certificate(ca!).verify(new X509Certificate(ca!).publicKey)).toBe(true)
       const socket = connectTls({ host, port, ca, maxVersion: 'TLSv1.2' })
