@@ -22,6 +22,12 @@ export class Gunzip {
     this.#maxBytes = maxBytes
   }
 
+  /** Returns the unpacked size that gzip's last four bytes state, or 0 if that is not credible. */
+  statedBytes(packed: Buffer): number {
+    const bytes = packed.length < 4 ? 0 : packed.readUInt32LE(packed.length - 4)
+    return bytes <= this.#maxBytes ? bytes : 0
+  }
+
   /** Rejects with `HttpError` if the body is not valid gzip, or is too large when unpacked. */
   async unpack(packed: Buffer, client: string): Promise<Buffer> {
     try {

@@ -37,21 +37,26 @@ export class RequestBodies {
     let client: string | undefined
     let heldBytes = 0
     const hold = (bytes: number) => {
-      if (bytes <= Math.max(SMALL_BODY_BYTES, heldBytes)) return undefined
+      if (bytes <= Math.max(SMALL_BODY_BYTES, heldBytes)) return
       client ??= clientName(user, request)
       if (!this.#shares.take(client, bytes - heldBytes)) {
         const reason = 'too many large requests are in progress; try again later'
         throw new HttpError(503, reason, { 'retry-after': '1' })
       }
       heldBytes = bytes
-      return claim.grow(bytes)
     }
+    this.#room.mustEverFit(Math.min(Number(request.header('content-length')), this.#maxBytes))
     try {
-      await claim.announce(Number(request.header('content-length')), this.#maxBytes)
-      const body = await readBody(request, this.#maxBytes, hold)
+      const body = await readBody(request, this.#maxBytes, (bytes) => {
+        hold(bytes)
+        return claim.grow(bytes)
+      })
+      // A packed body waits for its room before it is unpacked.
+      await claim.use(isZipped ? this.#gunzip.statedBytes(body) : body.length)
       if (!isZipped) return await use(body)
       const unpacked = await this.#gunzip.unpack(body, clientName(user, request))
-      await hold(body.length + unpacked.length)
+      hold(body.length + unpacked.length)
+      await claim.use(unpacked.length)
       return await use(unpacked)
     } finally {
       if (client !== undefined) this.#shares.release(client, heldBytes)

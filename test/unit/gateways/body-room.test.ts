@@ -1,6 +1,8 @@
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
 import { expect, it, onTestFinished } from 'vitest'
 import { startBroker } from '../../../src/embed/index.ts'
 
@@ -9,12 +11,17 @@ const KINESIS = {
   'x-amz-target': 'Kinesis_20131202.PutRecords',
 }
 
-/** Resolves to a function for each gateway, which announces a body and sends its first bytes. */
-async function startGateways() {
+async function startSmallNode() {
   const ports = ['http', 'kinesis', 'pubsub'].map((name) => [`ottla.${name}.port`, 0])
   const properties = { 'ottla.memory.bytes': 2 ** 27, ...Object.fromEntries(ports) }
   const broker = await startBroker({ topics: ['t'], properties })
   onTestFinished(() => broker.close())
+  return broker
+}
+
+/** Resolves to a function for each gateway, which announces a body and sends its first bytes. */
+async function startGateways() {
+  const broker = await startSmallNode()
   const poster =
     (url: string, headers = {}) =>
     (bytes: number, sentBytes = 0) => {
@@ -56,6 +63,25 @@ it('a small node reads four bodies of 0.9 MB for each gateway, which come at onc
   for (const answer of await Promise.all(answers)) expect(answer).toMatch(/^(200|400|404) /)
 })
 
+it.each(['gzip', 'chunks'])('a small node stores eight such bodies in %s', async (form) => {
+  const broker = await startSmallNode()
+  const value = randomBytes(900_000)
+  const post = async () => {
+    const { status } = await fetch(`${broker.httpUrl}/v1/topics/t/records`, {
+      method: 'POST',
+      headers: {
+        'content-type': 'application/octet-stream',
+        'content-encoding': form === 'gzip' ? form : 'identity',
+      },
+      body: form === 'gzip' ? gzipSync(value, { level: 1 }) : new Blob([value]).stream(),
+      duplex: 'half',
+    })
+    return status
+  }
+  expect(await Promise.all(Array.from({ length: 8 }, post))).toEqual(Array(8).fill(200))
+  expect(await broker.records('t')).toHaveLength(8)
+})
+
 it('the gateways share the room for bodies, and get it back when a client leaves', {
   tags: 'system',
 }, async () => {
@@ -63,11 +89,11 @@ it('the gateways share the room for bodies, and get it back when a client leaves
   for (const [index, begin] of gateways.entries()) {
     const other = gateways[(index + 1) % gateways.length]
     const answerTo = (bytes: number) => other(bytes, bytes).answer().catch(String)
-    const { post } = begin(3_100_000)
-    await expect.poll(() => answerTo(100_000)).toMatch(/^503 .*ottla.memory.bytes of 128 MiB/s)
+    // One fills the room, and the other exceeds it.
+    const stalled = [begin(3_100_000, 3_090_000), begin(3_100_000, 3_090_000)]
+    await expect.poll(() => answerTo(2_000_000)).toMatch(/^503 .*ottla.memory.bytes of 128 MiB/s)
     expect(await answerTo(1_000)).not.toMatch(/^503/)
-    const waiting = answerTo(100_000)
-    post.destroy()
-    expect(await waiting).toMatch(/^[24]\d\d /)
+    for (const { post } of stalled) post.destroy()
+    await expect.poll(() => answerTo(2_000_000)).toMatch(/^[24]\d\d /)
   }
 })

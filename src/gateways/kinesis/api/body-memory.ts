@@ -49,8 +49,10 @@ export class BodyMemory {
       throw new KinesisError('ServiceUnavailable', message, 503)
     }
     try {
-      await claim.announce(Number(request.header('content-length')), MAX_BODY_BYTES)
-      return await readBody(request, MAX_BODY_BYTES, hold)
+      room.mustEverFit(Math.min(Number(request.header('content-length')), MAX_BODY_BYTES))
+      const body = await readBody(request, MAX_BODY_BYTES, hold)
+      await claim.use(body.length)
+      return body
     } catch (error) {
       if (!(error instanceof HttpError)) throw error
       if (error.status === 503) throw new KinesisError('ServiceUnavailable', error.message, 503)
