@@ -1,8 +1,8 @@
 /**
  * node bench/rolling-restart.ts [--rounds 3] [--only ottla|kafka]
- * Restarts three nodes one after the other, beside a producer and six consumers of each stock
+ * Restarts three nodes one after the other, beside a producer and two consumers of each stock
  * client, on Ottla and on Kafka in turns. Prints a table in Markdown: the counts are the sums of
- * all rounds, and the pause is the median of the longest of each client in each round.
+ * all rounds, and the pause is the median of each round's longest.
  */
 import { parseArgs } from 'node:util'
 import type { Row } from '../compat-tests/rolling/round.ts'
@@ -26,7 +26,7 @@ for (let round = 0; round < Number(options.rounds); round++) {
     recordsMs: 500 + (3 * ((node + round) % 3) + (round % 3)) * 1_000,
   }))
   for (const kind of round % 2 === 0 ? kinds : kinds.toReversed()) {
-    const rows = await rollingRestart(kind, { copies: 3, moments })
+    const rows = await rollingRestart(kind, moments)
     for (const { errors, ...row } of rows) {
       const fields = { kind, round, ...row, errors: errors.length, texts: [...new Set(errors)] }
       process.stderr.write(`${JSON.stringify(fields)}\n`)

@@ -25,14 +25,10 @@ export interface Row extends Figures {
   readonly role: (typeof ROLES)[number]
 }
 
-export interface RoundOptions {
-  /** The consumers of each client in each role. Each has its own group and its own row. */
-  readonly copies?: number
-  /**
-   * For each node: the rest before its signal, and the time from that to the quiet records. Without
-   * it, there is no rest, and the records come when the node has stopped.
-   */
-  readonly moments?: readonly { readonly restMs: number; readonly recordsMs: number }[]
+/** The rest before a node's signal, and the time from that to the quiet records. */
+export interface Moment {
+  readonly restMs: number
+  readonly recordsMs: number
 }
 
 const PARTITIONS = [0, 1, 2, 3, 4, 5]
@@ -51,7 +47,6 @@ const log = (line: string) => process.stderr.write(`${new Date().toISOString()} 
 class Supervised {
   readonly lives: StockConsumer[] = []
   readonly stalls: string[] = []
-  readonly client: Client
   readonly group: string
   readonly #start: () => StockConsumer
   #firstCounted = 0
@@ -59,9 +54,8 @@ class Supervised {
     if (this.lives.at(-1)?.error !== undefined) this.lives.push(this.#start())
   }, 100)
 
-  constructor(client: Client, topic: string, servers: string, copy: number) {
-    this.client = client
-    this.group = `${topicOf(client)}-on-${topic}-${copy}`
+  constructor(client: Client, topic: string, servers: string) {
+    this.group = `${topicOf(client)}-on-${topic}`
     this.#start = () => startConsumer(client, 'auto', servers, { group: this.group, topic })
     this.lives.push(this.#start())
   }
@@ -162,9 +156,10 @@ async function awaitCommits(
   )
 }
 
+/** Without a moment for a node, there is no rest, and the records come when it has stopped. */
 export async function rollingRestart(
   kind: 'ottla' | 'kafka',
-  { copies = 1, moments }: RoundOptions = {},
+  moments: readonly Moment[] = [],
 ): Promise<Row[]> {
   const producers = new Map(CLIENTS.map((client) => [client, new StockProducer(client)]))
   for (const client of CLIENTS) prepareConsumers(client)
@@ -177,11 +172,8 @@ export async function rollingRestart(
   await run(process.execPath, [ottlaMain, ...create, '-b', address])
   await until('the topics are in sync', () => areInSync(cluster), RETURN_MS, 250)
   for (const [client, producer] of producers) producer.start(address, topicOf(client))
-  const consumersOf = (topic: string) =>
-    CLIENTS.flatMap((client) =>
-      Array.from({ length: copies }, (_, copy) => new Supervised(client, topic, address, copy)),
-    )
-  const [busy, quiet] = [consumersOf(BUSY), consumersOf(QUIET)]
+  const busy = CLIENTS.map((client) => new Supervised(client, BUSY, address))
+  const quiet = CLIENTS.map((client) => new Supervised(client, QUIET, address))
   const quietAtMs = new Map<string, number>()
   const nudge = async () => awaitCommits(cluster, quiet, await writeQuiet(cluster, quietAtMs))
   await nudge()
@@ -194,7 +186,7 @@ export async function rollingRestart(
   const sinceMs = performance.now()
   for (const each of [...busy, ...quiet]) each.beginCounting()
   for (const [index, node] of cluster.nodes.entries()) {
-    const moment = moments?.[index]
+    const moment = moments[index]
     await sleep(moment?.restMs ?? 0)
     log(`node ${node.id} stops`)
     const stopped = node.process.stop().then(() => log(`node ${node.id} has stopped`))
@@ -223,10 +215,10 @@ export async function rollingRestart(
   }
   const places = [...lastPlaces.values()]
   await Promise.all(busy.map((each) => each.expect('read', () => each.has(places), RETURN_MS)))
-  for (const each of busy)
-    rows.push({ client: each.client, role: 'busy consumer', ...each.figures(busyAtMs, sinceMs) })
-  for (const each of quiet)
-    rows.push({ client: each.client, role: 'quiet consumer', ...each.figures(quietAtMs, sinceMs) })
+  for (const [index, client] of CLIENTS.entries()) {
+    rows.push({ client, role: 'busy consumer', ...busy[index]!.figures(busyAtMs, sinceMs) })
+    rows.push({ client, role: 'quiet consumer', ...quiet[index]!.figures(quietAtMs, sinceMs) })
+  }
   endConsumers()
   for (const { id, process } of cluster.nodes) log(`node ${id}:\n${readFileSync(process.logFile)}`)
   await cluster.dispose()
