@@ -3,6 +3,7 @@ import { hasRole } from '../config/node-roles.ts'
 import { configuredAuthorizer } from '../security/acls/configured-authorizer.ts'
 import { JustFenced } from './api/just-fenced.ts'
 import { LikeRefusals } from './api/like-refusals.ts'
+import { LingeringBrokers } from './api/lingering-brokers.ts'
 import type { BrokerContext } from './api/request-context.ts'
 import { TopicClients } from './api/topic-clients.ts'
 import { ControllerService } from './controller/controller-service.ts'
@@ -75,6 +76,7 @@ export function makeBrokerContext(
     fetchSessions: new FetchSessions(config, connectionClock, random),
     topicClients,
     justFenced: new JustFenced(connectionClock, metadata),
+    lingering: new LingeringBrokers(connectionClock, metadata),
     likeRefusals: config.release && new LikeRefusals(config.release.name),
     settingsWatch: node.settingsWatch,
     reachability: node.reachability,

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { Client } from './client.ts'
 import { GroupClient, LEAVES } from './group-client.ts'
 import { OFFSETS, ORDERS, threeNodes } from './machines.ts'
 
@@ -22,7 +23,7 @@ async function stopBesideMember(first?: 'leaves' | 'disconnects') {
   if (first === 'disconnects') client.close()
   const stopped = run.node(id).stop()
   const isListed = () => run.node((id + 1) % 3).image?.brokers.get(id)?.fenced === false
-  return { run, stopped, isListed, beat: () => beat(epoch) }
+  return { run, id, stopped, isListed, beat: () => beat(epoch) }
 }
 
 it('a coordinator that stops is listed until its quiet member has heard of that', async () => {
@@ -45,4 +46,22 @@ it.each(['leaves', 'disconnects'] as const)('a member that %s delays no stop', a
   const { run, isListed } = await stopBesideMember(first)
   await run.pass(500)
   expect(isListed()).toBe(false)
+})
+
+it.each([0, 1])('most clients see a coordinator that waits for 2 s, %d nodes on', async (step) => {
+  const { run, id } = await stopBesideMember()
+  const { address } = run.node((id + step) % 3)
+  const client = new Client({ ...run.clientOptions('other'), addressOf: () => address })
+  await run.finish(client.send('ApiVersions', 2, {}))
+  const listedIn = async (version: number) => {
+    const request = { topics: null, allowAutoTopicCreation: false }
+    const { brokers, controllerId } = await run.finish(client.send('Metadata', version, request))
+    expect(brokers.map(({ nodeId }) => nodeId)).toContain(controllerId)
+    return brokers.length
+  }
+  await run.pass(1_500)
+  expect(await listedIn(10)).toBe(3)
+  await run.pass(600)
+  // Version 6 is that of kafkajs.
+  expect([await listedIn(10), await listedIn(6)]).toEqual([2, 3])
 })

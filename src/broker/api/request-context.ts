@@ -36,6 +36,7 @@ import type { MarkerDestination } from '../txn/markers.ts'
 import type { TransactionCoordinator } from '../txn/transaction-coordinator.ts'
 import type { JustFenced } from './just-fenced.ts'
 import type { LikeRefusals } from './like-refusals.ts'
+import type { LingeringBrokers } from './lingering-brokers.ts'
 import type { Cause } from './refusal-causes.ts'
 import type { TopicClients } from './topic-clients.ts'
 
@@ -78,6 +79,7 @@ export interface BrokerContext {
   readonly fetchSessions: FetchSessions
   readonly topicClients?: TopicClients
   readonly justFenced?: JustFenced
+  readonly lingering?: LingeringBrokers
   /** What `ottla.like` has refused, or undefined without that key. */
   readonly likeRefusals?: LikeRefusals | undefined
   /** Knows the settings and clocks in which nodes differ, and compares them again on request. */

@@ -17,6 +17,7 @@ import {
 import { controllerForClients, reachableBrokers } from '../broker-endpoints.ts'
 import { departsFor } from '../departs-for.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
+import { isKafkajs } from '../kafkajs/is-kafkajs.ts'
 import { type TopicDraft, topicDescriber, viewOf } from '../metadata-topics.ts'
 import { isPlatformatic } from '../platformatic.ts'
 import { presumesLeaders, withPresumedLeaders } from '../presumed-leaders.ts'
@@ -137,7 +138,7 @@ function allTopics(context: RequestContext, request: MetadataRequest): MetadataR
   const { advertised } = context.caller
   const operations = topicOperations(context, request)
   // All versions share the same object; the writer skips fields that a version does not have.
-  const key = `${viewOf(context)}/${advertised.host}:${advertised.port}/${operations}/${clusterOperations(context, request)}/${listedIfFenced(context)}`
+  const key = `${viewOf(context)}/${advertised.host}:${advertised.port}/${operations}/${clusterOperations(context, request)}/${listedIfFenced(context)}/${unlisted(context)}`
   const responses = responsesOfImages.getOrInsertComputed(image, () => new Map())
   if (responses.size > MAX_RESPONSES_OF_IMAGE) responses.clear()
   return responses.getOrInsertComputed(key, () => {
@@ -189,24 +190,32 @@ function listedIfFenced({ broker, caller, apiVersion }: RequestContext): number[
   return [broker.brokerId, ...(others ?? [])]
 }
 
+/** The two clients for Node find their new coordinator only while the old one is listed. */
+function unlisted(context: RequestContext): number[] {
+  const { broker, caller, apiVersion } = context
+  if (isKafkajs(context) || isPlatformatic(caller, apiVersion)) return []
+  return broker.lingering?.brokerIds ?? []
+}
+
 function reply(
   context: RequestContext,
   request: MetadataRequest,
   topics: readonly TopicDraft[],
 ): MetadataResponseDraft {
   const image = context.broker.metadata.current
-  const listed = listedIfFenced(context)
+  const [listed, left] = [listedIfFenced(context), unlisted(context)]
+  const reachable = reachableBrokers(context, (id) => listed.includes(id))
+  const staying = reachable.filter(({ brokerId }) => !left.includes(brokerId))
+  const controllerId = controllerForClients(image)
   return {
-    brokers: reachableBrokers(context, (id) => listed.includes(id)).map(
-      ({ brokerId, host, port, rack }) => ({
-        nodeId: brokerId,
-        host,
-        port,
-        rack,
-      }),
-    ),
+    brokers: (staying.length > 0 ? staying : reachable).map(({ brokerId, host, port, rack }) => ({
+      nodeId: brokerId,
+      host,
+      port,
+      rack,
+    })),
     clusterId: image.clusterId,
-    controllerId: controllerForClients(image),
+    controllerId: (left.includes(controllerId) ? staying[0]?.brokerId : undefined) ?? controllerId,
     topics,
     clusterAuthorizedOperations: clusterOperations(context, request),
   }
