@@ -86,7 +86,7 @@ export class MemoryAccount {
     return this.#freeBytes
   }
 
-  /** What was free at that moment, with what the services had then. */
+  /** The most that the services may use: `freeBytes`, and their own memory when that was counted. */
   get roomForServices(): number {
     return this.#freeBytes + this.#servicesBytes
   }

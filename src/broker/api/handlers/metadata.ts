@@ -190,7 +190,7 @@ function listedIfFenced({ broker, caller, apiVersion }: RequestContext): number[
   return [broker.brokerId, ...(others ?? [])]
 }
 
-/** The two clients for Node find their new coordinator only while the old one is listed. */
+/** The two clients for Node would drop an unlisted coordinator before it tells them to move. */
 function unlisted(context: RequestContext): number[] {
   const { broker, caller, apiVersion } = context
   if (isKafkajs(context) || isPlatformatic(caller, apiVersion)) return []
