@@ -16,7 +16,7 @@ void main() throws Exception {
         var outcome = number + " " + (System.nanoTime() - start) / 1_000_000;
         IO.println(words[1] + (error == null ? " written " + outcome : " failed " + outcome + " " + error));
       });
-      if (next % 6 == 0) Thread.sleep(100);
+      if (next % 6 == 0) Thread.sleep(250);
     }
   }
   IO.println(words[1] + " stopped");

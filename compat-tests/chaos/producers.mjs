@@ -16,7 +16,7 @@ async function sendNumbers({ say, stopped }, send) {
       (error) => ['failed', error],
     )
     for (const number of numbers) say(word, number, Math.round(performance.now() - startMs), text)
-    await setTimeout(100)
+    await setTimeout(250)
   }
 }
 

@@ -33,7 +33,7 @@ def confluent(job):
     for records in turns(job):
         for key, value, report in records:
             producer.produce(job.topic, value, key, on_delivery=lambda error, _, report=report: report(error))
-        end = time.monotonic() + 0.1
+        end = time.monotonic() + 0.25
         while (left := end - time.monotonic()) > 0:
             producer.poll(left)
     producer.flush()
@@ -44,7 +44,7 @@ def kafka_python(job):
     for records in turns(job):
         for key, value, report in records:
             producer.send(job.topic, value, key).add_callback(lambda _, report=report: report()).add_errback(report)
-        time.sleep(0.1)
+        time.sleep(0.25)
     producer.close()
 
 
@@ -54,7 +54,7 @@ async def with_aiokafka(job):
             for key, value, report in records:
                 sent = await producer.send(job.topic, value, key)
                 sent.add_done_callback(lambda done, report=report: report(done.exception()))
-            await asyncio.sleep(0.1)
+            await asyncio.sleep(0.25)
 
 
 serve({

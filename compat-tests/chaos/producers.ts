@@ -1,4 +1,4 @@
-// Producers of the stock clients, with their defaults. Every 100 ms each sends the next six numbers,
+// Producers of the stock clients, with their defaults. Every 250 ms each sends the next six numbers,
 // as values with the key `number % 12`. As a job of `jobs.ts` it prints `written NUMBER MS` or
 // `failed NUMBER MS TEXT` for each, where MS is the time since the application gave it the record.
 

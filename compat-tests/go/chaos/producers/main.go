@@ -46,7 +46,7 @@ func sendNumbers(job jobs.Job, send func([]record)) {
 			records = append(records, newRecord(job, first+index))
 		}
 		send(records)
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(250 * time.Millisecond)
 	}
 }
 
