@@ -42,6 +42,8 @@ export interface Latency {
   readonly contender: string
   readonly p50Ms: Spread
   readonly p99Ms: Spread
+  /** That of `device-control.ts` in the same turns. */
+  readonly controlP99Ms?: Spread | undefined
   readonly rounds: number
 }
 

@@ -36,6 +36,8 @@ export interface Figures extends Sent {
   readonly rolled?: number
   readonly deleted?: number
   readonly beside?: Beside | undefined
+  /** The p99 of a program that stores a page for each live record, during the same turn. */
+  readonly controlP99Ms?: number | undefined
 }
 
 /** One load on one contender, and a line in the file of results. */
@@ -88,6 +90,7 @@ export function summary(figures: Figures): string {
     `${rate}/s, p50 ${digits(figures.p50Ms)} ms, p99 ${p99} ms, ${cpu} CPU s/GB`,
     `cores: broker ${brokerCores.toFixed(2)}, clients ${clientCores.toFixed(2)}`,
     rolled !== undefined && `rolled ${percent(rolled)}, deleted ${percent(deleted)}`,
+    figures.controlP99Ms && `the device's p99 ${digits(figures.controlP99Ms)} ms`,
     limit && `the disk allows ${digits(limit)}/s`,
     jitShare > 0 && `compilers ${percent(jitShare)}`,
     beside && `beside it ${digits(beside.rate)}/s`,
@@ -248,9 +251,10 @@ function latencyTable(title: string, ofRow: readonly Turn[], names: readonly str
     if (own.length === 0) return []
     const all = medians(own.map((one) => [one.p50Ms, one.p99Ms, one.p999Ms, one.brokerCores]))
     const eachP99 = own.map(({ p99Ms }) => digits(p99Ms)).join(', ')
-    return [[titleOf(name), ...all.map(digits), eachP99]]
+    const controls = own.flatMap(({ controlP99Ms }) => controlP99Ms ?? []).map(digits)
+    return [[titleOf(name), ...all.map(digits), eachP99, controls.join(', ')]]
   })
-  const head = [title, 'p50 ms', 'p99 ms', 'p99.9 ms', 'cores', 'p99 of each round']
+  const head = [title, 'p50 ms', 'p99 ms', 'p99.9 ms', 'cores', 'p99 of each round', "the device's"]
   return lines.length === 0 ? [] : markdown(head, lines)
 }
 

@@ -61,11 +61,13 @@ function loadResultOf(line: Line): LoadResult {
 function latenciesOf(title: string, turns: readonly Turn[]): Latency[] {
   return CONTENDERS.filter((name) => hasRun(turns, name)).map((contender) => {
     const all = figuresOf(turns, contender)
+    const controls = all.flatMap(({ controlP99Ms }) => controlP99Ms ?? [])
     return {
       contender,
       rounds: requireRounds(`"${title}" on ${contender}`, all.length),
       p50Ms: spreadOf(all.map(({ p50Ms }) => p50Ms)),
       p99Ms: spreadOf(all.map(({ p99Ms }) => p99Ms)),
+      controlP99Ms: controls.length > 0 ? spreadOf(controls) : undefined,
     }
   })
 }

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { until } from '../compat-tests/servers/until.ts'
 import { backlog, readCold } from './cold-consumer.ts'
 import type { Cluster, Contender } from './contenders.ts'
+import { deviceP99Ms } from './device-control.ts'
 import { busiestRowLike, franzGo, type History, type Row, usualHistory } from './kafka-rows.ts'
 import { type Beside, type Figures, FULL_SECONDS, percent, WARM_JIT_SHARE } from './kafka-table.ts'
 import { jitCompilerMs, pause, processorMs, progress, residentMegabytes } from './measuring.ts'
@@ -167,7 +168,7 @@ export class Turns {
   }
 
   async #load(
-    { client: plain, history, keepsRecords, usesTls }: Row,
+    { client: plain, history, keepsRecords, usesTls, isPaced }: Row,
     topic: string,
     seconds: number,
     loadBeside?: Load<Beside>,
@@ -178,10 +179,12 @@ export class Turns {
     const maxRecords = client.library === 'java' ? MAX_JAVA_RECORDS : Number.MAX_SAFE_INTEGER
     const [cpuMsBefore, jitMsBefore] = [cpuMs(cluster), jitMs(cluster)]
     const target = { address: (tls ?? cluster).address, topic, seconds, maxRecords }
-    const loads = [this.#clients.send(client, target), loadBeside?.(seconds)] as const
+    const file = `${cluster.nodes[0]!.dataDirectory}.control`
+    const control = isPaced && loadBeside ? deviceP99Ms({ file, seconds }) : undefined
+    const loads = [this.#clients.send(client, target), loadBeside?.(seconds), control] as const
     // If one fails, the other must not run on into the next turn.
     await Promise.allSettled(loads)
-    const [sent, beside] = await Promise.all(loads)
+    const [sent, beside, controlP99Ms] = await Promise.all(loads)
     const usedMs = cpuMs(cluster) - cpuMsBefore
     return {
       ...sent,
@@ -193,6 +196,7 @@ export class Turns {
       jitShare: (jitMs(cluster) - jitMsBefore) / Math.max(usedMs, TICK_MS),
       ...(history || keepsRecords ? {} : segmentShares(cluster, topic)),
       beside,
+      controlP99Ms,
     }
   }
 }

@@ -66,14 +66,16 @@ function pacedTable(paced: KafkaResults['paced']): string {
   const names = Object.keys(CONTENDERS).filter((name) =>
     paced.some(({ latencies }) => latencies.some(({ contender }) => contender === name)),
   )
-  const lines = paced.map(({ title, latencies }) => [
-    title,
-    ...names.map((name) => {
-      const found = latencies.find(({ contender }) => contender === name)
+  const lines = paced.flatMap(({ title, latencies }) => {
+    const all = names.map((name) => latencies.find(({ contender }) => contender === name))
+    const cells = all.map((found) => {
       if (found === undefined) return ''
       return isSaturated(found) ? 'saturated' : `${cell(found.p50Ms)} / ${cell(found.p99Ms)}`
-    }),
-  ])
+    })
+    const controls = all.map((found) => cell(found?.controlP99Ms))
+    const ofDevice = controls.some(Boolean) ? [['p99 of the device meanwhile', ...controls]] : []
+    return [[title, ...cells], ...ofDevice]
+  })
   return table(['p50 / p99 ms', ...names.map((name) => CONTENDERS[name]!)], lines)
 }
 

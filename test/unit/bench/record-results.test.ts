@@ -91,12 +91,13 @@ it('compares no latency with that of a broker which cannot keep up', () => {
 it('shows the latency of live traffic, and the rate of the load beside it', () => {
   const live = (contender: string, p99Ms: number, rate: number, diskBytes = 1) => {
     const beside = { rate, diskBytes, p99Ms: 1, bytes: 1, cpuSeconds: 1 }
-    return thrice(contender, { p99Ms, beside, limit: 1 }, 'live-cold')
+    return thrice(contender, { p99Ms, beside, limit: 1, controlP99Ms: p99Ms - 5 }, 'live-cold')
   }
   const turns = [...live('sync', 30, 4_000), ...live('kafka', 10, 5_000)]
   const { 'benchmarks.md': page, 'benchmarks.svg': chart } = filesWith(...turns)
   expect(page).toContain('| replay from the device | 4 (4–4) |  | 0.80 (0.80–0.80) |  |\n')
   expect(page).toContain('from the device | 1 (1–1) / 30 (30–30) | 1 (1–1) / 10 (10–10) |')
+  expect(page).toContain('| p99 of the device meanwhile | 25 (25–25) | 5 (5–5) |')
   expect(chart).toMatch(/#d4760a.*\n.*>3.00</)
   expect(() => filesWith(...turns, ...live('os', 20, 900, 0))).toThrow('has 0 of 3 valid rounds')
 })
