@@ -86,8 +86,8 @@ async function start({
       boundBytes: () => Math.max(config.get(key) ?? 0, roomBytes()),
       measured: () => false,
     })
-  } else if (names.includes('pubsub')) {
-    // The Pub/Sub gateway allocates many large buffers that no pool can reuse.
+  } else if (names.includes('pubsub') || names.includes('connect')) {
+    // Pub/Sub and the relays of connectors allocate many large buffers that no pool can reuse.
     const { keepHeapRoom } = await import('../../env/node/memory/heap-room.ts')
     keepHeapRoom()
   }

@@ -8,6 +8,8 @@ import type { WorkerDependencies } from './run.ts'
 
 /** With room for its heap, the source takes about 200 MiB. Under a lower limit it does without. */
 const ROOMY_BYTES = 384 * MIB
+/** The sink for files also holds up to 128 MiB of records. */
+const ROOMY_FOR_FILES_BYTES = 1024 * MIB
 
 /** Loads the code of one connector, with its driver, and no other. */
 export const loadPlugin: WorkerDependencies['load'] = async (className, maxMemoryBytes) => {
@@ -16,6 +18,7 @@ export const loadPlugin: WorkerDependencies['load'] = async (className, maxMemor
       if (maxMemoryBytes >= ROOMY_BYTES) expectShortLivedObjects()
       return { source: (await import('../../postgres/source/task.ts')).startPostgresSource }
     case s3Sink.className:
+      if (maxMemoryBytes >= ROOMY_FOR_FILES_BYTES) expectShortLivedObjects()
       return { sink: (await import('../../files/task.ts')).startS3Sink }
     case postgresSink.className:
     case confluentPostgresSink.className:
