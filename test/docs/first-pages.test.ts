@@ -17,6 +17,20 @@ const withPath = (folder: string) => ({ PATH: `${folder}${delimiter}${process.en
 /** Stands for the reader's own suite. It fails without a broker. */
 const SUITE: Step = { file: 'package.json', content: '{"scripts":{"test":"ottla cluster info"}}' }
 
+/** Stands for a project with Testcontainers. `compat-tests/run without-docker` has Maven's. */
+const withoutMaven = (step: Step): Step[] =>
+  'command' in step && step.command.includes(' -- mvn test')
+    ? [
+        {
+          file: 'containers.mjs',
+          content: `import { GenericContainer } from '${import.meta.resolve('testcontainers')}'
+            const kafka = new GenericContainer('apache/kafka:4.1.0').withExposedPorts(9092)
+            await (await kafka.start()).stop()`,
+        },
+        { command: step.command.replace('mvn test', 'node containers.mjs') },
+      ]
+    : [step]
+
 it.each(['README.md', 'docs/getting-started.md'])('%s works', { timeout }, async (page) => {
   const home = mkdtempSync(join(tmpdir(), 'ottla-reader-'))
   onTestFinished(() => rmSync(home, { recursive: true }))
@@ -25,7 +39,7 @@ it.each(['README.md', 'docs/getting-started.md'])('%s works', { timeout }, async
   const usual = async (key: string) =>
     (await new ShellCommand(`npm config get ${key}`, home).output()).trim()
   // Like a user who is not root, the reader cannot write to npm's own prefix.
-  await follow([SUITE, ...stepsOf(readPage(page))], clone, {
+  await follow([SUITE, ...stepsOf(readPage(page)).flatMap(withoutMaven)], clone, {
     HOME: home,
     npm_config_prefix: devNull,
     NPM_CONFIG_PREFIX: devNull,
