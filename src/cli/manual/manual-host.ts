@@ -73,9 +73,9 @@ export class Manual {
       first.headingShare < GOOD_MATCH
     ) {
       // A question with fewer of the words gives way to a section that is named by all of them.
-      const [second, ...rest] = others
-      const givesWay = first && QUESTIONS.test(first.page.path) && second?.isNamed
-      const listed = givesWay ? [second, first, ...rest] : matches
+      const named = matches.slice(0, MAX_SUGGESTED).find(({ isNamed }) => isNamed)
+      const givesWay = first && QUESTIONS.test(first.page.path) && named
+      const listed = givesWay ? [named, ...matches.filter((each) => each !== named)] : matches
       return this.#list(query, listed, MAX_SUGGESTED, 'Put --search before your words.')
     }
     const close = others.filter(({ score }) => score > first.score / 2).slice(0, MAX_AFTER_ANSWER)
