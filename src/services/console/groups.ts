@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { hasCode } from '../../client/broker-error.ts'
+import { BrokerError, hasCode } from '../../client/broker-error.ts'
 import { committedOffsets } from '../../client/committed-offsets.ts'
 import { describeAnyGroups, type GroupDescription } from '../../client/group-descriptions.ts'
 import {
@@ -37,9 +37,7 @@ export async function groupsData(request: ConsoleRequest): Promise<GroupData[]> 
   const isMeasured = groups.length <= MAX_MEASURED_GROUPS
   return Promise.all(
     groups.map(async ({ groupId, type, state }) => {
-      const progress = isMeasured
-        ? await ifKnown(request.client, progressOf(request, groupId))
-        : undefined
+      const progress = isMeasured ? await knownProgress(request, groupId) : undefined
       return { groupId, type, state, ...(progress === undefined ? {} : summaryOf(progress)) }
     }),
   )
@@ -64,7 +62,7 @@ export async function groupsOfTopic(request: ConsoleRequest): Promise<GroupData[
   const isMeasured = groups.length <= MAX_MEASURED_GROUPS
   return Promise.all(
     groups.map(async ({ groupId, type, state }) => {
-      const progress = isMeasured ? await ifKnown(client, progressOf(request, groupId)) : undefined
+      const progress = isMeasured ? await knownProgress(request, groupId) : undefined
       if (progress === undefined) return { groupId, type, state }
       const partitions = progress.partitions.filter(({ topic }) => topic === name)
       const ages = await lagsInSeconds(request, partitions, MAX_TIMED_PARTITIONS / groups.length)
@@ -140,17 +138,24 @@ export async function groupDetails(request: ConsoleRequest): Promise<GroupDetail
 }
 
 /** Returns a group's progress, without the topics that the user may not describe. */
-export async function progressOf(
+export function progressOf(request: ConsoleRequest, groupId: string): Promise<GroupProgress> {
+  return readProgress(request, groupId).catch((error: unknown) => {
+    if (!hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) throw error
+    throw new HttpError(404, `there is no group ${groupId}`)
+  })
+}
+
+/** For a list, in which a group may have expired or been deleted since it was listed. */
+function knownProgress(request: ConsoleRequest, groupId: string) {
+  return ifKnown(request.client, readProgress(request, groupId))
+}
+
+async function readProgress(
   { client, user }: ConsoleRequest,
   groupId: string,
 ): Promise<GroupProgress> {
-  const [group] = await promptly(client, describeAnyGroups(client, [groupId])).catch(
-    (error: unknown) => {
-      if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return []
-      throw error
-    },
-  )
-  if (group === undefined) throw new HttpError(404, `there is no group ${groupId}`)
+  const [group] = await promptly(client, describeAnyGroups(client, [groupId]))
+  if (group === undefined) throw new BrokerError(ErrorCode.GROUP_ID_NOT_FOUND)
   const progress = await promptly(client, wholeProgress(client, group))
   const partitions = progress.partitions.filter(({ topic }) =>
     user.may(Operation.DESCRIBE, ResourceType.TOPIC, topic),

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { commitOffsets } from '../../../../src/client/committed-offsets.ts'
 import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
 import { deleteTopics } from '../../../../src/client/topics.ts'
 import { type EmbeddedBroker, startBroker } from '../../../../src/embed/index.ts'
@@ -51,4 +52,17 @@ it.each(['records', 'export'])('%s: fails if the topic is replaced meanwhile', a
   await createAgain(view)
   broker.faults.clear()
   expect(await outcome).toMatch(/ was deleted and created again/)
+})
+
+it.each(['groups', 'topics/read/groups'])('%s opens while a group is deleted', async (view) => {
+  await broker.createTopics(['read'])
+  for (const groupId of ['stays', 'goes']) {
+    await commitOffsets(cluster, { groupId }, [{ topic: 'read', partition: 0, offset: 0 }])
+  }
+  const held = broker.faults.add({ api: 'ConsumerGroupDescribe', action: { hang: true } })
+  const opening = web.get(view)
+  await broker.waitForFault(held)
+  await cluster.send('DeleteGroups', { groupsNames: ['goes'] })
+  broker.faults.clear()
+  expect(await opening).toContainEqual(expect.objectContaining({ groupId: 'stays', lag: 0 }))
 })
