@@ -57,20 +57,26 @@ export class Run {
     return this
   }
 
-  #watch(): void {
-    for (const node of this.nodes) {
+  /** A leader that is in service learns of a planned election a moment after the controller. */
+  #watch(lateBefore = new Set<string>()): void {
+    const late = new Set<string>()
+    for (const [id, node] of this.nodes.entries()) {
       if (node === this.asleep) continue
       for (const { brokerId, fenced } of node.image?.brokers.values() ?? []) {
         if (fenced) this.fenced.add(brokerId)
       }
       for (const partition of [...PARTITIONS, ...OF_COORDINATORS]) {
         const serves = node.replicaOf(partition)?.refusal(-1) === ErrorCode.NONE
-        if (serves && this.cluster.leaderOf(partition) !== node) {
+        if (!serves || this.cluster.leaderOf(partition) === node) continue
+        const key = `${id} ${partition.topic} ${partition.index}`
+        const isFenced = this.nodes.some(({ image }) => image?.brokers.get(id)?.fenced)
+        if (isFenced || lateBefore.has(key)) {
           this.world.fail(`${node.name} serves after it was replaced`)
         }
+        late.add(key)
       }
     }
-    this.world.schedule(10, 'watch', () => this.#watch())
+    this.world.schedule(10, 'watch', () => this.#watch(late))
   }
 
   get controller(): SimBroker {
