@@ -49,7 +49,7 @@ interface Times {
   readonly isCut?: boolean
 }
 
-/** How long a consumer may take for one record of a heartbeat. */
+/** How long a consumer may take for one record of a heartbeat, or between two fetches. */
 const BEAT_MS = 1_000
 const CUT = 'The time limit of the test has ended this wait, so raise that first.'
 
@@ -75,14 +75,14 @@ export function idleProbe(
     if (lines.length === 0) return true
     const isBeating = work.length === 0 && (hasOnlyWrites || found.hasOnlyBeats)
     if (isBeating) beatingMs = waitedMs
-    // A client that writes until the end has a heartbeat. Its consumer may hold a beat just then.
+    // A client that writes until the end has a heartbeat.
     const endMs = timeoutMs + (work.length === 0 && !hasOnlyWrites ? quietMs : 0)
     if (isBeating && waitedMs >= endMs) return true
-    const mayHoldBeat =
-      ofBeats.length > 0 && waitedMs < Math.min(beatingMs, timeoutMs + quietMs) + BEAT_MS
+    // Just then, a consumer may hold a beat, or its process may stall between two fetches.
+    const hasJustRested = waitedMs < Math.min(beatingMs, timeoutMs + quietMs) + BEAT_MS
     const all = [...lines, ...ofBeats.slice(0, SHOWN_LINES)]
     const complaint = `the application has not finished:\n${all.join('\n')}`
-    if (waitedMs < endMs || mayHoldBeat) return new NotYet(complaint)
+    if (waitedMs < endMs || hasJustRested) return new NotYet(complaint)
     const error = new Error(`after ${waitedMs} ms: ${complaint}${isCut ? `\n${CUT}` : ''}`)
     throw Object.defineProperty(error, 'code', { value: 'ETIMEDOUT' })
   }
