@@ -50,7 +50,7 @@ interface Times {
 }
 
 /** How long a consumer may take for one record of a heartbeat, or between two fetches. */
-const BEAT_MS = 1_000
+const GRACE_MS = 1_000
 const CUT = 'The time limit of the test has ended this wait, so raise that first.'
 
 /**
@@ -63,8 +63,8 @@ export function idleProbe(
   { lookMs, quietMs, timeoutMs, isCut }: Times,
 ): () => Promise<true | NotYet> {
   const startMs = clock.monotonicMs()
-  /** When nothing was last unfinished, and only a heartbeat was written and read. */
-  let beatingMs = Number.NEGATIVE_INFINITY
+  /** When nothing was last unfinished. */
+  let restedMs = Number.NEGATIVE_INFINITY
   return async () => {
     const waitedMs = Math.floor(clock.monotonicMs() - startMs)
     if (waitedMs < lookMs) return new NotYet(`it needs ${lookMs} ms of quiet`)
@@ -73,16 +73,20 @@ export function idleProbe(
     const work = [...gone.map(({ line }) => line), ...ofStreamsGroups, ...unfinished]
     const lines = (work.length > 0 ? work : recent).slice(0, SHOWN_LINES)
     if (lines.length === 0) return true
-    const isBeating = work.length === 0 && (hasOnlyWrites || found.hasOnlyBeats)
-    if (isBeating) beatingMs = waitedMs
-    // A client that writes until the end has a heartbeat.
-    const endMs = timeoutMs + (work.length === 0 && !hasOnlyWrites ? quietMs : 0)
-    if (isBeating && waitedMs >= endMs) return true
-    // Just then, a consumer may hold a beat, or its process may stall between two fetches.
-    const hasJustRested = waitedMs < Math.min(beatingMs, timeoutMs + quietMs) + BEAT_MS
+    let endMs: number
+    if (work.length === 0) {
+      endMs = timeoutMs + (hasOnlyWrites ? 0 : quietMs)
+      restedMs = waitedMs
+      // A client that writes until the end has a heartbeat.
+      if (waitedMs >= endMs && (hasOnlyWrites || found.hasOnlyBeats)) return true
+    } else {
+      // One look proves little: a consumer may hold a beat, or be between two fetches.
+      const sinceMs = Math.max(restedMs, ofBeats.length > 0 ? timeoutMs : -Infinity)
+      endMs = Math.max(timeoutMs, sinceMs + GRACE_MS)
+    }
     const all = [...lines, ...ofBeats.slice(0, SHOWN_LINES)]
     const complaint = `the application has not finished:\n${all.join('\n')}`
-    if (waitedMs < endMs || hasJustRested) return new NotYet(complaint)
+    if (waitedMs < endMs) return new NotYet(complaint)
     const error = new Error(`after ${waitedMs} ms: ${complaint}${isCut ? `\n${CUT}` : ''}`)
     throw Object.defineProperty(error, 'code', { value: 'ETIMEDOUT' })
   }
