@@ -19,12 +19,20 @@ import { isAlive } from './is-alive.ts'
 const root = mkdtempSync(join(tmpdir(), 'ottla-services-'))
 afterAll(() => rmSync(root, { recursive: true }))
 
-/** On SIGUSR2, the process of the services runs the code in the file `fault`. */
+/**
+ * On SIGUSR2, the process of the services runs the code in the file `fault`. It notes the flags that
+ * it gives to V8 in the file `flags`.
+ */
 const PRELOAD = join(root, 'faults.cjs')
 writeFileSync(
   PRELOAD,
-  `if (process.argv[1]?.endsWith('services-main.js'))
-    process.on('SIGUSR2', () => eval(require('node:fs').readFileSync('fault', 'utf8')))`,
+  `if (process.argv[1]?.endsWith('services-main.js')) {
+    const [fs, v8] = [require('node:fs'), require('node:v8')]
+    const setFlags = v8.setFlagsFromString
+    process.on('SIGUSR2', () => eval(fs.readFileSync('fault', 'utf8')))
+    fs.appendFileSync('flags', '')
+    v8.setFlagsFromString = (flags) => (fs.appendFileSync('flags', flags), setFlags(flags))
+  }`,
 )
 
 async function startNode({ onTestFinished }: TestContext, ...more: string[]) {
@@ -53,6 +61,7 @@ async function startNode({ onTestFinished }: TestContext, ...more: string[]) {
     ready,
     client,
     pid,
+    flags: () => readFileSync(join(folder, 'flags'), 'utf8'),
     readiness: () => text(ready.metrics.replace('/metrics', '/readyz')),
     metric: async (name: string) =>
       Number(new RegExp(`^${name} (.*)$`, 'm').exec(await text(ready.metrics))?.[1]),
@@ -86,6 +95,19 @@ describe.skipIf(process.platform !== 'linux').concurrent('the process of the ser
     test.expect(await metric('ottla_services_restarts_total')).toBe(0)
     hold(200)
     await node.prints(/took more memory than ottla.services.memory.bytes=[45]\d{8}/)
+  })
+
+  it('gives its heap room beside connectors only under a limit that has it', async (test) => {
+    const nodeWith = (mib: number) =>
+      startNode(
+        test,
+        '--set=ottla.connect.port=0',
+        `--set=ottla.services.memory.bytes=${mib * 2 ** 20}`,
+      )
+    // The first node has run for longer than the second, so it would have the room first.
+    const [tight, roomy] = [await nodeWith(128), await nodeWith(512)]
+    await test.expect.poll(roomy.flags, { timeout: 20_000 }).toContain('heap-growing')
+    test.expect(tight.flags()).not.toContain('heap-growing')
   })
 
   it('collects the garbage of large bodies in a small node', async (test) => {

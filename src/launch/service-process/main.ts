@@ -1,6 +1,7 @@
 // The entry of the process in which the services of a node run.
 import { assert } from '../../base/assert.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
+import { MIB } from '../../config/keys/row.ts'
 import { PROGRAM_BYTES } from '../../config/memory-budgets.ts'
 import type { NodeMemory } from '../../config/node-memory.ts'
 import { ControllableClock } from '../../env/controllable/clock.ts'
@@ -29,6 +30,10 @@ import {
 } from './contract.ts'
 import { sendingLogger } from './log-lines.ts'
 import { RemoteBroker } from './remote-broker.ts'
+
+const LIMIT_KEY = 'ottla.services.memory.bytes'
+/** Under a lower limit, the garbage of a heap with room could get the process killed. */
+const ROOMY_BYTES = 512 * MIB
 
 const machineClock = new NodeClock()
 const testClock = new ControllableClock(machineClock)
@@ -77,17 +82,17 @@ async function start({
   services = await startBesideBroker(names, { env, config, clock: machineClock, broker })
   keepFreedMemory()
   trimFreedMemory()
+  const limitBytes = config.get(LIMIT_KEY)
+  // Pub/Sub and the relays of connectors allocate many large buffers that no pool can reuse.
+  const wantsRoom = names.includes('pubsub') || names.includes('connect')
   if (config.memory.roomForServices < Infinity) {
     // Without collections, the garbage of a few large bodies exceeds what the broker leaves.
     const { keepMemoryWithin } = await import('../../env/node/memory/memory-watch.ts')
-    const key = 'ottla.services.memory.bytes'
-    const roomBytes = () => (config.isSet(key) ? 0 : config.memory.roomForServices + PROGRAM_BYTES)
     keepMemoryWithin({
-      boundBytes: () => Math.max(config.get(key) ?? 0, roomBytes()),
+      boundBytes: () => limitBytes ?? config.memory.roomForServices + PROGRAM_BYTES,
       measured: () => false,
     })
-  } else if (names.includes('pubsub') || names.includes('connect')) {
-    // Pub/Sub and the relays of connectors allocate many large buffers that no pool can reuse.
+  } else if (wantsRoom && (limitBytes ?? Infinity) >= ROOMY_BYTES) {
     const { keepHeapRoom } = await import('../../env/node/memory/heap-room.ts')
     keepHeapRoom()
   }
