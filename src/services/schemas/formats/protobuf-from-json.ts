@@ -121,7 +121,7 @@ class JsonReader {
     switch (typeName) {
       case 'string':
         if (string === undefined) throw mismatch(path, json, 'a string')
-        return Buffer.from(string)
+        return utf8Of(string, path)
       case 'bytes':
         if (string === undefined || !BASE64.test(string) || string.length % 4 === 1) {
           throw mismatch(path, json, 'bytes in base64')
@@ -184,7 +184,7 @@ class JsonReader {
     const { fullName } = type
     const isInValue = AS_STRING.has(fullName) || AS_JSON.has(fullName) || WRAPPER.test(fullName)
     const held = this.message(type, isInValue ? (rest['value'] ?? null) : rest, path, depth + 1)
-    const parts = [Buffer.from(text), encodeMessage(held)]
+    const parts = [utf8Of(text, inside(path, '@type')), encodeMessage(held)]
     return new Map(fields.slice(0, 2).map((field, index) => [field, parts.slice(index, index + 1)]))
   }
 }
@@ -236,6 +236,11 @@ function wholeNumberOf(text: string | undefined): bigint | number | undefined {
 
 function stringOf(json: ExactJson): string | undefined {
   return typeof json === 'string' ? json : undefined
+}
+
+function utf8Of(text: string, path: string): Buffer {
+  if (!text.isWellFormed()) throw mismatch(path, text, 'valid Unicode')
+  return Buffer.from(text)
 }
 
 function numberText(json: ExactJson): string | undefined {

@@ -324,6 +324,7 @@ describe('Protobuf records', () => {
     ['{"lines":[{"count":1.5}]}', '"lines[0].count" must be a whole number'],
     ['{"size":"HUGE"}', '"size" must be a value of shop.Size (SMALL, LARGE), not "HUGE"'],
     ['{"mail":1.0}', '"mail" must be a string, not 1.0'],
+    ['{"mail":"a\\ud800b"}', '"mail" must be valid Unicode, not "a\\ud800b"'],
     ['{"phone":"a b"}', '"phone" must be bytes in base64'],
     ['{"weight":1e39}', '"weight" must be a float'],
     ['{"at":"today"}', '"at" must be a time like'],
