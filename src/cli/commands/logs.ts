@@ -17,6 +17,7 @@ export async function logs(command: LogsCommand): Promise<void> {
     // process ends.
     write: (text) =>
       new Promise((resolve) => process.stdout.write(text, (error) => error || resolve())),
+    writeError: (text) => new Promise((resolve) => process.stderr.write(text, () => resolve())),
   })
   process.exit(code)
 }

@@ -42,6 +42,7 @@ export interface LogsWorld {
   readonly disk: Disk
   readonly style: Style
   readonly write: Write
+  readonly writeError?: Write
   readonly isTerminal?: boolean
 }
 
@@ -51,7 +52,8 @@ const INDEX_INTERVAL_BYTES = 4096
 export async function logsCommand(command: LogsCommand, world: LogsWorld): Promise<number> {
   // Kafka's tool prints keys and values raw, so control characters are escaped on a terminal.
   const isEscaped = command.name === 'kafka-dump-log' && world.isTerminal === true
-  const out = new Output((text) => world.write(isEscaped ? escapeControlsInLines(text) : text))
+  const write: Write = (text) => world.write(isEscaped ? escapeControlsInLines(text) : text)
+  const out = new Output(write, world.writeError)
   try {
     switch (command.name) {
       case 'kafka-dump-log':

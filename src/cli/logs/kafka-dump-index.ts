@@ -115,8 +115,8 @@ export class IndexDump {
 
   async finish(): Promise<void> {
     for (const { title, lines } of this.#complaints) {
-      await this.#out.line(title)
-      for (const line of lines) await this.#out.line(line)
+      await this.#out.errorLine(title)
+      for (const line of lines) await this.#out.errorLine(line)
     }
   }
 }

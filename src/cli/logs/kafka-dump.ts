@@ -65,8 +65,8 @@ export class KafkaDump {
     }
     await this.#indexes.finish()
     for (const [path, gaps] of this.#gaps) {
-      await this.#out.line(`Non-consecutive offsets in ${path}`)
-      for (const [from, to] of gaps) await this.#out.line(`  ${from} is followed by ${to}`)
+      await this.#out.errorLine(`Non-consecutive offsets in ${path}`)
+      for (const [from, to] of gaps) await this.#out.errorLine(`  ${from} is followed by ${to}`)
     }
   }
 
@@ -91,7 +91,7 @@ export class KafkaDump {
       case '.snapshot':
         return this.#dumpSnapshot(path)
       default:
-        return this.#out.line(`Ignoring unknown file ${path}`)
+        return this.#out.errorLine(`Ignoring unknown file ${path}`)
     }
   }
 

@@ -6,15 +6,23 @@ const CHUNK = 64 * 1024
 /** Collects lines and writes them in larger chunks. */
 export class Output {
   readonly #write: Write
+  readonly #writeError: Write
   #text = ''
 
-  constructor(write: Write) {
+  constructor(write: Write, writeError: Write = write) {
     this.#write = write
+    this.#writeError = writeError
   }
 
   async line(text: string): Promise<void> {
     this.#text += `${text}\n`
     if (this.#text.length >= CHUNK) await this.flush()
+  }
+
+  /** Prints a line to standard error, after all earlier lines. */
+  async errorLine(text: string): Promise<void> {
+    await this.flush()
+    await this.#writeError(`${text}\n`)
   }
 
   async flush(): Promise<void> {
