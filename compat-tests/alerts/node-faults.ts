@@ -5,6 +5,7 @@ import { Producer } from '../../src/client/producer.ts'
 import { TransactionalProducer } from '../../src/client/transactional-producer.ts'
 import { selfSigned } from '../../src/security/self-signed.ts'
 import { descendantsOf } from '../../test/process-tree.ts'
+import { killIfThere } from '../postgres-sink/worker.ts'
 import { until } from '../servers/until.ts'
 import type { NodeScene, Setup } from './node-scene.ts'
 
@@ -100,7 +101,7 @@ async function abandonGroup(scene: NodeScene): Promise<void> {
 
 async function killServices(scene: NodeScene): Promise<void> {
   const killing = setInterval(() => {
-    for (const pid of descendantsOf(scene.node().pid)) process.kill(pid, 'SIGKILL')
+    for (const pid of descendantsOf(scene.node().pid)) killIfThere(pid)
   }, 2_000)
   await scene.untilFired(['OttlaServicesDown']).finally(() => clearInterval(killing))
 }
