@@ -26,10 +26,19 @@ async function bare(tool: Tool, parameters: readonly string[], options?: Command
   return stdout.toString()
 }
 
-/** Fails if kafka-dump-log finds a wrong entry in these indexes, which it tells on standard error. */
-async function expectRightIndexes(paths: readonly string[]): Promise<void> {
+/**
+ * Fails if kafka-dump-log finds a wrong entry in these indexes, which it tells on standard error.
+ * `batches` is its output for their segments. The tool takes a batch's time from its records, so it
+ * finds none for a batch that compaction has emptied.
+ */
+async function expectRightIndexes(paths: readonly string[], batches: string): Promise<void> {
   const { stderr } = await run('java', javaTool('kafka-dump-log', ['--files', paths.join(',')]))
-  ok(!/mismatch|non-consecutive|out of order|not found in/i.test(stderr), stderr)
+  const ofEmptyBatches = [...batches.matchAll(/ count: 0 .* CreateTime: (\d+)/g)].map(
+    ([, time]) => `Index timestamp: ${time}, log timestamp: -1`,
+  )
+  const entries = stderr.match(/Index(ed)? (offset|timestamp): .*/g) ?? []
+  const wrong = entries.filter((entry) => !ofEmptyBatches.includes(entry))
+  deepEqual(wrong, [])
 }
 
 const call = (tool: Tool, parameters: readonly string[], options?: CommandOptions) =>
@@ -452,7 +461,7 @@ if (canBeKilled()) {
     equal(own.stdout.toString(), await bare('kafka-dump-log', options))
     for (const kind of ['.index', '.timeindex']) {
       const indexes = files.filter((name) => name.endsWith(kind)).map((name) => join(folder, name))
-      await expectRightIndexes(indexes)
+      await expectRightIndexes(indexes, records)
       const check = await bare('kafka-dump-log', [
         '--index-sanity-check',
         '--files',
@@ -506,7 +515,8 @@ if (canBeKilled()) {
     lastOf.delete('key-0')
     for (const [key, value] of lastOf) equal(found.get(key), value)
     const indexes = readdirSync(folder).filter((name) => /\.(time)?index$/.test(name))
-    await expectRightIndexes(indexes.map((name) => join(folder, name)))
+    const paths = indexes.map((name) => join(folder, name))
+    await expectRightIndexes(paths, dumped)
     await server.start()
     const consumed = await consume(topic, lastOf.size, fromBeginning)
     ok(consumed.length >= lastOf.size)
