@@ -9,6 +9,8 @@ const KEPT_BYTES = 24 * 1024 * 1024
 const SURPLUS_BYTES = 96 * 1024 * 1024
 const SURPLUS_SWEEPS = 5
 const REPORTED_BYTES = 2 * 1024 * 1024
+/** Less memory may be the slab from which Node cuts all small buffers. */
+const ADOPTED_FROM_BYTES = 2 * Buffer.poolSize
 
 /** Bytes that may be in this pool, in other memory, or (without `buffer`) in a file. */
 interface MaybePooled {
@@ -78,7 +80,7 @@ export class BigBuffers {
    * it at once: the output of zlib would outlive the next garbage collection.
    */
   adopt({ buffer: memory }: Buffer): void {
-    if (this.maxFreeBytes === Infinity || memory.byteLength < REPORTED_BYTES) return
+    if (this.maxFreeBytes === Infinity || memory.byteLength < ADOPTED_FROM_BYTES) return
     this.#users.set(memory, 1)
     this.#adopted.add(memory)
   }

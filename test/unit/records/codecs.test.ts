@@ -240,6 +240,22 @@ describe('gzip', () => {
   })
 })
 
+it.each([gzip, zstd])(
+  'in little memory, $name frees a usual batch at its release, and no memory that others share',
+  (codec) => {
+    bigBuffers.maxFreeBytes = 0
+    onTestFinished(() => {
+      bigBuffers.maxFreeBytes = Infinity
+    })
+    const lengths = [500, 500_000].map((sizeBytes) => {
+      const output = codec.decompress(codec.compress(Buffer.alloc(sizeBytes), 1), NO_LIMIT)
+      bigBuffers.release(output)
+      return output.length
+    })
+    expect(lengths).toEqual([500, 0])
+  },
+)
+
 describe('snappy', () => {
   it('writes the xerial framing', () => {
     const packed = snappy.compress(Buffer.from('abc'), 0)
