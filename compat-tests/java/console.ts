@@ -525,6 +525,8 @@ if (canBeKilled()) {
     const topic = await createTopic()
     const transactionalId = fresh('id')
     await transact(topic, transactionalId)
+    // A stop may write no indexes for a log of up to 16 KiB.
+    await produce(topic, `${'x'.repeat(20_000)}\n`)
     await server.stop()
     const partitions = readdirSync(server.dataDirectory!).filter((name) =>
       name.startsWith('__transaction_state-'),
