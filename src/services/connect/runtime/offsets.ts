@@ -4,10 +4,12 @@ import { ErrorCode } from '#protocol'
 import type { Json, JsonObject } from '../../../base/json/json.ts'
 import { hasCode } from '../../../client/broker-error.ts'
 import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
+import { describeConsumerGroups } from '../../../client/group-descriptions.ts'
 import { removeMember } from '../../../client/group-member.ts'
 import { deleteGroups, deleteOffsets } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { inOrder, type TopicPartition } from '../../../client/topic-partition.ts'
+import { NotYet, poll } from '../../../env/until.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { TOPIC_NAME } from '../plugins/names.ts'
 import type { SourceOffset } from '../plugins/task.ts'
@@ -69,17 +71,26 @@ export async function alterOffsets(
 export async function resetOffsets(client: KafkaClient, { name, type }: Named): Promise<void> {
   const writer = await Writer.takeOver(client, name)
   if (type === 'sink') {
-    await removeKilledSink(client, name)
+    await emptyGroup(client, name)
     const [refusal] = (await deleteGroups(client, [groupOf(name)])).values()
     if (refusal !== undefined && refusal.code !== ErrorCode.GROUP_ID_NOT_FOUND) throw refusal
   }
   await writer.commit({ entries: writer.entries.removals(['offset', 'input', 'state', 'table']) })
 }
 
-/** Removes the member that a stopped sink leaves in its group if its process was killed. */
-async function removeKilledSink(client: KafkaClient, name: string): Promise<void> {
+/**
+ * Removes the member that a stopped sink leaves in its group if its process was killed. Then waits
+ * for the group to be empty: on Apache Kafka, a first rebalance lasts for its whole
+ * `group.initial.rebalance.delay.ms`, even if all members have left.
+ */
+async function emptyGroup(client: KafkaClient, name: string): Promise<void> {
   try {
     await client.withRetries(() => removeMember(client, groupOf(name), '', SINK_INSTANCE_ID))
+    await poll(client.world.clock, client.settings.timeoutMs, async () => {
+      const [group] = await describeConsumerGroups(client, [groupOf(name)])
+      const isDelayed = group?.state === 'PreparingRebalance' && group.members.length === 0
+      return isDelayed ? new NotYet('the group still rebalances') : true
+    })
   } catch (error) {
     // These are the answers for a group that does not exist.
     const codes = [ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.GROUP_ID_NOT_FOUND]
@@ -101,7 +112,7 @@ async function alterGroup(client: KafkaClient, name: string, changes: readonly S
     throw new HttpError(400, `The topic ${unknown.topic} has no partition ${unknown.partition}`)
   }
   const writer = await Writer.takeOver(client, name)
-  await removeKilledSink(client, name)
+  await emptyGroup(client, name)
   const groupId = groupOf(name)
   const set = known.flatMap(({ offset, ...each }) => (offset === null ? [] : { offset, ...each }))
   await commitOffsets(client, { groupId }, set)
