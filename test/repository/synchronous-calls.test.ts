@@ -87,6 +87,7 @@ const REMAINING: Record<string, Record<string, string>> = {
   'They follow an error of the disk, or run when the node stops.': {
     'log/keys/key-index.ts': 'list',
     'log/recovery/markers.ts': 'makeDirectory open readWhole',
+    'log/segments/remote-part-file.ts': 'list open rename',
     'log/wal/write-ahead-log.ts': 'close',
   },
 }

@@ -216,6 +216,8 @@ const PASSING = {
   'ottla-b.revoked': 'is its second copy; the same test',
   '*.swap': 'exists during a swap; test/unit/broker/log/crash.test.ts',
   '*.start': 'is empty, and exists while a disk is full; test/unit/broker/log/absence.test.ts',
+  '*.remote-start':
+    'is never read, and follows a full disk; test/unit/broker/tiered/full-disk.test.ts',
   'leader-epoch-ids': 'exists only in a cluster; test/unit/broker/log/epoch-ids.test.ts',
   'unreported-commits': 'exists only in a cluster; test/sim/lost-disks.test.ts',
   'bootstrap.ottla': 'is only read before there are records',

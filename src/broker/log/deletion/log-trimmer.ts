@@ -94,9 +94,11 @@ export class LogTrimmer {
     try {
       await this.#noteRemote(part)
     } catch (error) {
-      if (!isRetriable(error)) throw error
-      // Retention must free a full disk. Without the file, the next start asks the bucket.
-      await this.#noteRemote(undefined)
+      if (!isRetriable(error) || part === undefined) throw error
+      // Retention must free a full disk, and the manifest may still list the deleted records.
+      this.#requireFolder()
+      await this.#parts.files.markRemoteStart(offset)
+      this.#takeRemote(part)
     }
   }
 
@@ -138,11 +140,14 @@ export class LogTrimmer {
   }
 
   async #noteRemote(part: RemotePart | undefined): Promise<void> {
-    const { files, epochs } = this.#parts
     this.#requireFolder()
-    await files.storeRemotePart(part)
+    await this.#parts.files.storeRemotePart(part)
+    this.#takeRemote(part)
+  }
+
+  #takeRemote(part: RemotePart | undefined): void {
     this.remotePart = part
-    epochs.truncateFromStart(this.totalStartOffset)
+    this.#parts.epochs.truncateFromStart(this.totalStartOffset)
     this.#log.progressed()
   }
 

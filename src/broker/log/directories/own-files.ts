@@ -15,7 +15,7 @@ import {
 } from '../segments/partition-metadata.ts'
 
 const NUMBERED_FILE =
-  /^\d{20}(\.(log|index|timeindex|txnindex|snapshot|start)|-\d{20}\.keyindex|-\d{10}\.checkpoint)(\.(\d+|cleaned|swap|deleted|tmp|part|(damaged|cut)-\d+)){0,3}$/
+  /^\d{20}(\.(log|index|timeindex|txnindex|snapshot|(remote-)?start)|-\d{20}\.keyindex|-\d{10}\.checkpoint)(\.(\d+|cleaned|swap|deleted|tmp|part|(damaged|cut)-\d+)){0,3}$/
 const NAMED_FILE =
   /^(partition\.metadata|quorum-state|log-origin|(leader-epoch|remote-part|damaged-offsets|own-offsets)-checkpoint)(\.tmp)?$/
 const DIRECTORY_FILE =

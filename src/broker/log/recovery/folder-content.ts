@@ -4,7 +4,7 @@ import { epochsChecksum } from '../checkpoints/log-summary.ts'
 import { isLogFile } from '../directories/own-files.ts'
 import { isRunName } from '../keys/run-names.ts'
 import { SnapshotFiles } from '../producers/snapshot-files.ts'
-import { parseRemotePart, REMOTE_PART, type RemotePart } from '../remote-part.ts'
+import { REMOTE_PART, type RemotePart } from '../remote-part.ts'
 import { DAMAGED_OFFSETS, DamagedOffsets } from '../scrub/damaged-offsets.ts'
 import {
   DELETED_SUFFIX,
@@ -13,6 +13,7 @@ import {
   offsetOfName,
   stopSnapshotName,
 } from '../segments/file-names.ts'
+import { RemotePartFile } from '../segments/remote-part-file.ts'
 import { Segment } from '../segments/segment.ts'
 import { finishSwaps } from '../segments/segment-swap.ts'
 import { logStartOf, startMarkersIn } from './log-start.ts'
@@ -33,6 +34,7 @@ export interface FolderContent {
   readonly epochsAreWhole: boolean
   readonly storedEpochs: Buffer | undefined
   readonly remotePart: RemotePart | undefined
+  readonly remotePartFile: RemotePartFile
   readonly hasKeyIndexFiles: boolean
 }
 
@@ -48,7 +50,8 @@ export async function readFolder(options: RecoveryOptions): Promise<FolderConten
   const read = (name: string) =>
     present.has(name) ? disk.readWhole(`${directory}/${name}`) : undefined
   const damaged = DamagedOffsets.parse(read(DAMAGED_OFFSETS))
-  const remotePart = parseRemotePart(read(REMOTE_PART))
+  const remotePartFile = new RemotePartFile(disk, directory, names)
+  const remotePart = remotePartFile.partFrom(read(REMOTE_PART))
   const storedEpochs = read(LEADER_EPOCH_CHECKPOINT)
   const epochs = LeaderEpochs.parse(storedEpochs)
   const snapshots = new SnapshotFiles(disk, directory, names)
@@ -94,6 +97,7 @@ export async function readFolder(options: RecoveryOptions): Promise<FolderConten
     epochsAreWhole,
     storedEpochs,
     remotePart,
+    remotePartFile,
     epochs: epochs ?? new LeaderEpochs(),
     startMarkers: startMarkersIn(names),
     hasKeyIndexFiles: names.some(isRunName),

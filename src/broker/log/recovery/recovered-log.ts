@@ -3,6 +3,7 @@ import type { ProducerState } from '../producers/producer-state.ts'
 import type { SnapshotFiles } from '../producers/snapshot-files.ts'
 import type { RemotePart } from '../remote-part.ts'
 import type { DamagedOffsets, OffsetRange } from '../scrub/damaged-offsets.ts'
+import type { RemotePartFile } from '../segments/remote-part-file.ts'
 import type { Segment } from '../segments/segment.ts'
 
 export interface RecoveredLog {
@@ -10,6 +11,7 @@ export interface RecoveredLog {
   /** The local log start offset, which ignores records in the bucket. */
   readonly logStartOffset: number
   readonly remotePart: RemotePart | undefined
+  readonly remotePartFile: RemotePartFile
   readonly logEndOffset: number
   readonly epochs: LeaderEpochs
   readonly producers: ProducerState

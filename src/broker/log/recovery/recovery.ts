@@ -202,6 +202,7 @@ class Recovery {
     this.#addRemoteEpochs(logStartOffset)
     return {
       remotePart: this.#folder.remotePart,
+      remotePartFile: this.#folder.remotePartFile,
       segments: [...this.#belowStart, ...this.#segments],
       logStartOffset,
       logEndOffset,

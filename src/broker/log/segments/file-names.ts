@@ -36,7 +36,13 @@ const OFFSET_DIGITS = 20
  */
 export const START_SUFFIX = '.start'
 
-type NumberedSuffix = SegmentSuffix | typeof START_SUFFIX
+/**
+ * A file that is named by the offset below which not even the bucket has records. It replaces
+ * `remote-part-checkpoint` when a full disk has no room for that. Its content has no meaning.
+ */
+export const REMOTE_START_SUFFIX = '.remote-start'
+
+type NumberedSuffix = SegmentSuffix | typeof START_SUFFIX | typeof REMOTE_START_SUFFIX
 
 export function fileName(offset: number, suffix: NumberedSuffix): string {
   return offset.toString().padStart(OFFSET_DIGITS, '0') + suffix

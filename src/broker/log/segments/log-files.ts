@@ -6,7 +6,7 @@ import { storeIfRoom } from '../checkpoints/store-later.ts'
 import type { LogContext } from '../log-context.ts'
 import type { SnapshotFiles } from '../producers/snapshot-files.ts'
 import type { RecoveredLog } from '../recovery/recovered-log.ts'
-import { formatRemotePart, REMOTE_PART, type RemotePart } from '../remote-part.ts'
+import type { RemotePart } from '../remote-part.ts'
 import { DAMAGED_OFFSETS, type DamagedOffsets } from '../scrub/damaged-offsets.ts'
 import {
   DELETED_SUFFIX,
@@ -19,6 +19,7 @@ import {
   stopSnapshotName,
 } from './file-names.ts'
 import { LogFolder } from './log-folder.ts'
+import type { RemotePartFile } from './remote-part-file.ts'
 import type { Segment } from './segment.ts'
 
 const RETIRED_AT_ONCE = 50
@@ -42,6 +43,7 @@ export class LogFiles {
   readonly #directory: string
   readonly #epochs: LeaderEpochs
   readonly #damaged: DamagedOffsets
+  readonly #remotePartFile: RemotePartFile
   /** Segments whose indexes did not fit on the disk. */
   readonly #unstored = new Set<Segment>()
   /** Segments no longer in use whose files will be removed when the timer fires. */
@@ -56,6 +58,7 @@ export class LogFiles {
     this.#directory = directory
     this.#epochs = found.epochs
     this.#damaged = found.damaged
+    this.#remotePartFile = found.remotePartFile
     this.snapshots = found.snapshots
     this.startMarkers = found.startMarkers
     this.areOutdated = found.checkedFrom < Number.POSITIVE_INFINITY
@@ -155,13 +158,12 @@ export class LogFiles {
 
   /** Stores what the log knows of its part in the bucket. Undefined removes the file. */
   storeRemotePart(part: RemotePart | undefined): Promise<void> {
-    const { disk } = this.#context.env
-    const path = `${this.#directory}/${REMOTE_PART}`
-    return this.#serially(async () => {
-      if (part !== undefined) return disk.replaceWhole(path, formatRemotePart(part))
-      await disk.remove(path)
-      await disk.syncDirectory(this.#directory)
-    })
+    return this.#serially(() => this.#remotePartFile.store(part))
+  }
+
+  /** Records, without taking space, that the bucket has no records below `offset`. */
+  markRemoteStart(offset: number): Promise<void> {
+    return this.#serially(() => this.#remotePartFile.mark(offset))
   }
 
   /** Records a new log start in a way that takes no space. */
