@@ -49,7 +49,10 @@ const REMEDY = 'Lower commit.interval.ms'
 async function streamsWithRecord(api: string) {
   const broker = await started()
   const member = await memberOf(broker, api, { assignor: 'stream' })
-  const leader = await member.client.anyBroker()
+  // On the member's connection, a commit would wait for a fetch, and end in the gap before the next.
+  const fetcher = await clusterClient(broker.bootstrapServers, PATIENT)
+  onTestFinished(() => fetcher.close())
+  const leader = await fetcher.anyBroker()
   const fetch = (fetchOffset: number, maxWaitMs: number) => {
     const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000 }]
     const request = { maxWaitMs, minBytes: 1, topics: [{ topic: 'orders', partitions }] }
@@ -60,7 +63,7 @@ async function streamsWithRecord(api: string) {
   await broker.produce('orders', ['gift'])
   await first
   const keepFetching = async () => {
-    for (;;) await fetch(1, 1_000)
+    for (;;) await fetch(1, 20_000)
   }
   void Promise.allSettled([keepFetching()])
   await expect.poll(() => broker.waitForIdle(AT_ONCE).catch(String)).toContain('not committed')
