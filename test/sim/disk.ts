@@ -63,7 +63,7 @@ export class MachineIsGone extends DiskError {
  *   the others. Of the unsynced
  * creations, renames and removals in a directory, a prefix survives. Open files and locks are lost.
  * - `killProcess`: open files and locks are lost; written data remains, since the kernel survives.
- * - `inject`, `capacityBytes`, `flipBit`, `damage`: device errors.
+ * - `inject`, `capacityBytes`, `capacityFiles`, `flipBit`, `damage`: device errors.
  * - `haltAfter`: halts the machine during the n-th modifying operation, for crash-point
  *   enumeration. The operation was issued,
  * but its caller never gets a result.
@@ -74,6 +74,8 @@ export class SimulatedDisk implements Disk {
   /** Number of modifying operations so far. */
   operations = 0
   capacityBytes = Number.MAX_SAFE_INTEGER
+  /** The number of inodes for files. */
+  capacityFiles: number | undefined
   /**
    * Makes the device confirm the syncs of these files wrongly. It keeps their writes in a cache that
    * a power cut loses, or drops those of the next sync.
@@ -214,6 +216,8 @@ export class SimulatedDisk implements Disk {
     this.#check('open', file)
     if (mode === 'create' && this.#find(file) === undefined) {
       this.#check('create', file)
+      if (this.capacityFiles !== undefined && this.files().length >= this.capacityFiles)
+        throw new DiskError('ENOSPC', file, 'create')
       const parent = this.#parentOf(file, 'open')
       parent.change(new Map([[path.basename(file), new Inode()]]))
       this.#issued()

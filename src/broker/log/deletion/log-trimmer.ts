@@ -1,6 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicConfig } from '../../../config/topic-config.ts'
-import { isRetriable } from '../disk-errors.ts'
+import { isRetriable, lacksSpace } from '../disk-errors.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { LogState } from '../log-state.ts'
 import { replayProducers } from '../producers/producer-replay.ts'
@@ -54,16 +54,30 @@ export class LogTrimmer {
     const { writer, reader } = this.#parts
     if (offset <= this.totalStartOffset) return
     if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
-    // The segments are synced: replay of the write-ahead log would miss a batch that spans the
-    // start.
-    if (offset > writer.writtenOffset) await writer.flush()
-    else if (offset > writer.recoveryPoint) await writer.syncWritten()
     try {
-      await this.#moveStart(offset)
+      await this.#withSpareInodes(async () => {
+        // The segments are synced: replay of the write-ahead log would miss a batch that spans the
+        // start.
+        if (offset > writer.writtenOffset) await writer.flush()
+        else if (offset > writer.recoveryPoint) await writer.syncWritten()
+        await this.#moveStart(offset)
+      })
       await this.#rollEmptied(this.#lacksSpace ? 1 : WORTH_ROLLING_BYTES)
       await this.#deleteBelowStart()
     } catch (error) {
       throw reader.translate(error)
+    }
+  }
+
+  /** Repeats a step of a deletion that has found no room, with the inodes that are kept for it. */
+  async #withSpareInodes(step: () => Promise<void>): Promise<void> {
+    try {
+      await step()
+    } catch (error) {
+      const isRefused = error instanceof KafkaError && error.code === ErrorCode.KAFKA_STORAGE_ERROR
+      if (!lacksSpace(error) && !isRefused) throw error
+      if (!(await this.#parts.home.ballast?.releaseForDeletion())) throw error
+      await step()
     }
   }
 
@@ -412,7 +426,7 @@ export class LogTrimmer {
    * have. Then there is room to delete further segments as usual.
    */
   async #deleteFirst([first]: readonly Segment[]): Promise<number> {
-    const { segments, files } = this.#parts
+    const { segments, files, writer, home } = this.#parts
     let sizeBytes = 0
     await this.#parts.changes.run(async () => {
       const second = segments.at(1)
@@ -420,10 +434,16 @@ export class LogTrimmer {
       if (first.writtenBytes < first.sizeBytes) return
       sizeBytes = first.sizeBytes
       // The marker is optional: retention must free even a disk that has no room for an empty file.
-      await this.#parts.writer.attempt(() => files.markStart(second.baseOffset))
-      this.#beginAt(second.baseOffset)
+      const start = second.baseOffset
+      await writer.attempt(() => this.#withSpareInodes(() => files.markStart(start)))
+      this.#beginAt(start)
       segments.shift(1)
-      await this.#retireOldest([first], second.baseOffset)
+      await this.#retireOldest([first], start)
+      // Without any record of the start, a restart would report the segment as lost. If this write
+      // fails too, the next checkpoint has the start.
+      if (files.startMarkers.includes(start)) return
+      this.#requireFolder()
+      await writer.attempt(() => home.persistLogStart(this.#log, start))
     })
     return sizeBytes
   }

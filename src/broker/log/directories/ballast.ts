@@ -5,7 +5,13 @@ import { FailingWrites } from './failing-writes.ts'
 export const BALLAST = '.ottla-ballast'
 
 /** Empty files hold inodes for the lock and the metadata, without which a node does not start. */
-const SPARE_FILES = Array.from({ length: 8 }, (_, index) => `${BALLAST}-${index}`)
+const SPARES_FOR_STARTS = 8
+/** A deletion records the new log start in new files before it removes any. */
+const SPARES_FOR_DELETIONS = 8
+const SPARE_FILES = Array.from(
+  { length: SPARES_FOR_STARTS + SPARES_FOR_DELETIONS },
+  (_, index) => `${BALLAST}-${index}`,
+)
 
 const MIB = 1024 * 1024
 const BASE_BYTES = 16 * MIB
@@ -120,6 +126,19 @@ export class Ballast {
     this.#hasSpareFiles = false
     await disk.remove(`${this.directory}/${file.name}`)
     return true
+  }
+
+  /** Frees the inodes that no start needs, if writes lack space. Resolves to whether it freed any. */
+  async releaseForDeletion(): Promise<boolean> {
+    if (this.#isClosed || !this.failures.lackSpace) return false
+    const { disk } = this.#env
+    const spares = disk.list(this.directory).filter(({ name }) => SPARE_FILES.includes(name))
+    const released = spares.slice(SPARES_FOR_STARTS)
+    for (const { name } of released) {
+      this.#hasSpareFiles = false
+      await disk.remove(`${this.directory}/${name}`)
+    }
+    return released.length > 0
   }
 
   #shrink(byBytes: number, minBytes: number): boolean {

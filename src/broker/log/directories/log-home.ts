@@ -2,6 +2,7 @@ import type { DiskError } from '../../../env/env.ts'
 import type { EpochIdFile } from '../checkpoints/epoch-id-file.ts'
 import type { LogBounds, LogSummary } from '../checkpoints/log-summary.ts'
 import type { WriteAheadLog } from '../wal/write-ahead-log.ts'
+import type { Ballast } from './ballast.ts'
 import type { FreeSpace } from './free-space.ts'
 
 /** What the directory that checkpoints a log needs to know of it. */
@@ -29,7 +30,11 @@ export interface LogHome {
   progressed?(log: CheckpointedLog): void
   /** The free space of the directory. A standalone log keeps no reserve. */
   readonly space?: FreeSpace
-  /** Resolves once `offset` is durable as the local log start offset. */
+  readonly ballast?: Pick<Ballast, 'releaseForDeletion'>
+  /**
+   * Resolves once `offset` is durable as the local log start offset. If that fails, later
+   * checkpoints have the start that the log has then.
+   */
   persistLogStart(log: CheckpointedLog, offset: number): Promise<void>
   /**
    * Resolves once the recovery point is durable. After a restart, no batches are expected at or

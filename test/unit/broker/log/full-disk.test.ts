@@ -199,3 +199,70 @@ describe('a disk with free bytes', () => {
     expect(spares()).toBe(before - 1)
   })
 })
+
+describe('a disk without inodes', () => {
+  const sparesOf = (disk: SimulatedDisk) =>
+    disk.files().filter((file) => file.includes(`${BALLAST}-`))
+
+  /** The log has the offsets 0 to 3, two in each segment. Retention wants to delete the first. */
+  async function withoutInodes({ hasSpares = true } = {}) {
+    const disk = diskOf()
+    const opened = await open(disk, { 'segment.bytes': '150', 'retention.bytes': '100' })
+    for (const value of 'abcd') append(opened.log, value)
+    await opened.log.flush()
+    await opened.pass(1_000)
+    await opened.logs.checkpoint()
+    if (!hasSpares) for (const file of sparesOf(disk)) await disk.remove(file)
+    disk.capacityFiles = disk.files().length
+    return { disk, ...opened }
+  }
+
+  async function expectStartAt(offset: number, disk: SimulatedDisk) {
+    const { log } = await open(disk)
+    expect([log.logStartOffset, log.damage]).toEqual([offset, []])
+    expect(await readAll(log)).toHaveLength(4 - offset)
+  }
+
+  it('lets a log be trimmed, and keeps inodes for the next start', async () => {
+    const { disk, log, pass } = await withoutInodes()
+    await log.advanceLogStart(3)
+    await pass(500)
+    expect(sparesOf(disk).length).toBeGreaterThanOrEqual(8)
+    const crashed = disk.copy(0)
+    crashed.cutPower()
+    await expectStartAt(3, crashed)
+  })
+
+  it('gives a deletion none of the inodes for the next start', async () => {
+    const { disk, log } = await withoutInodes()
+    disk.capacityFiles = 0
+    for (const offset of [2, 3])
+      await expect(log.advanceLogStart(offset)).rejects.toMatchObject({
+        code: ErrorCode.KAFKA_STORAGE_ERROR,
+      })
+    expect(sparesOf(disk)).toHaveLength(8)
+  })
+
+  it('reports no damage after retention, wherever the power is cut', async () => {
+    const { disk, log, pass } = await withoutInodes()
+    const crashes: SimulatedDisk[] = []
+    disk.onOperation = (seed) => crashes.push(disk.copy(seed))
+    await log.applyRetention(NOW_MS)
+    await pass(500)
+    expect(log.logStartOffset).toBe(2)
+    for (const crashed of crashes) {
+      crashed.cutPower()
+      expect((await open(crashed)).log.damage).toEqual([])
+    }
+    await expectStartAt(2, disk.copy(0))
+  })
+
+  it('stores the start that retention has left with the next checkpoint', async () => {
+    const { disk, logs, log, pass } = await withoutInodes({ hasSpares: false })
+    await log.applyRetention(NOW_MS)
+    await pass(500)
+    disk.capacityFiles = undefined
+    await logs.close()
+    await expectStartAt(2, disk)
+  })
+})

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { BALLAST } from '../../../../src/broker/log/directories/ballast.ts'
 import { isLogFile } from '../../../../src/broker/log/directories/own-files.ts'
 import { REMOTE_PART } from '../../../../src/broker/log/remote-part.ts'
 import { fileName } from '../../../../src/broker/log/segments/file-names.ts'
@@ -73,6 +74,16 @@ describe('on a full disk, while the bucket is away', () => {
       expect(startFiles(cluster)).toEqual([markerOf(later)])
     }
     await expectStartAfterPowerCut(cluster, Math.max(offset, 9))
+  })
+
+  it('a deletion succeeds although no inode is left', async () => {
+    const cluster = await withoutBucket()
+    const { disk } = cluster.node(1)
+    disk.capacityBytes = 2 ** 24
+    await cluster.until(() => disk.files().some((file) => file.includes(`${BALLAST}-`)), 'ballast')
+    disk.capacityFiles = disk.files().length
+    expect(await deleteBelow(cluster, 13)).toBe(ErrorCode.NONE)
+    await expectStartAfterPowerCut(cluster, 13)
   })
 
   it('a disk that refuses even the new name keeps the former log start', async () => {
